@@ -3,7 +3,6 @@
 // request and answers where no connection can.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../blocking.ts";
 import type { Departure, FormingStep } from "./action.ts";
 import type { Address } from "./addresses.ts";
 import type { MemberView, View } from "./observation.ts";
@@ -14,9 +13,6 @@ import { idOf, isLive, isSoleVoter, leads, memberOf, votersOf } from "./view.ts"
 
 /** With the five seconds in which a job may end, this fits into the usual 30 seconds of grace. */
 const MAX_LEAVING_MS = 15_000;
-
-/** A silent leader is replaced within this many election timeouts. */
-const MAX_HELD_TIMEOUTS = 2;
 
 /** How long a request or a message shows that a process is alive. Each sends one at least every second. */
 export const RECENT_MS = 2_000;
@@ -36,7 +32,8 @@ export function beginLeaving(state: Running, { members }: View): Running {
 
 export function tickLeaving(state: Running, stage: Leaving, view: View, elapsedMs: number): FormingStep {
   const heldMs = (stage.heldMs ?? 0) + elapsedMs;
-  if (awaitsLongTimeout(state, view) && heldMs <= MAX_HELD_TIMEOUTS * state.config.electionMs) {
+  const { maxHeldMs } = state.config.waits;
+  if (maxHeldMs !== null && heldMs <= maxHeldMs && awaitsMajority(state, view)) {
     return closeIfDone(state, view, { ...stage, heldMs });
   }
   const isAlone = isLastVoter(view) && !view.members.some((member) => member.id !== view.id && isLive(state, member));
@@ -52,8 +49,7 @@ export function tickLeaving(state: Running, stage: Leaving, view: View, elapsedM
  * Whether a majority may yet remove this node, but waits for a voter that may only be blocked, or for an election. With a
  * long timeout, either can outlast the time for leaving, and giving up could cost the others their quorum.
  */
-function awaitsLongTimeout(state: Running, view: View): boolean {
-  if (!isLongTimeout(state.config.electionMs)) return false;
+function awaitsMajority(state: Running, view: View): boolean {
   const live = votersOf(view).filter((voter) => isLive(state, voter));
   const hasLeader = live.some(({ id }) => id === O.toUndefined(view.leader));
   return 2 * live.length > votersOf(view).length && (!hasLeader || live.some(({ silentMs }) => silentMs >= RECENT_MS));

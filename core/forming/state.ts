@@ -2,6 +2,7 @@
 //
 // The state holds durations instead of instants, and each is bounded, so that an exhaustive check can visit every state.
 import type { Option } from "fp-ts/lib/Option.js";
+import type { Waits } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import type { Address, Founders, Incarnation } from "./addresses.ts";
 import type { ProbeAnswer, ProbeRequest, Roster, Standing } from "./probe.ts";
@@ -34,6 +35,7 @@ export interface Config {
   readonly isEphemeral: boolean;
   readonly acceptsJoins: boolean;
   readonly electionMs: number;
+  readonly waits: Waits;
 }
 
 /** The decision to leave a cluster for good. Release 0.4.0 stored none of the optional fields. */

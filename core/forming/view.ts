@@ -2,7 +2,6 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import type { FormingStep } from "./action.ts";
 import { type Address, sharedNameOf } from "./addresses.ts";
@@ -40,8 +39,8 @@ export function isSoleVoter(view: View): boolean {
 }
 
 /** A member that only blocks keeps its connection. */
-export function isLive({ config: { electionMs } }: Running, { isConnected, silentMs }: MemberView): boolean {
-  return silentMs < (isConnected ? electionMs : shortTimeoutMs(electionMs));
+export function isLive({ config: { electionMs, waits } }: Running, { isConnected, silentMs }: MemberView): boolean {
+  return silentMs < (isConnected ? electionMs : waits.shortTimeoutMs);
 }
 
 /** Whether `id` has been a member, given that it is none now. */

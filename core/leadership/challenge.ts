@@ -4,7 +4,6 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { toleratedDelayMs } from "../blocking.ts";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { compare, type TrackRecord, type Verdict } from "./comparison.ts";
@@ -175,7 +174,7 @@ function isConfirmed({ worseMs }: Suspect, view: LeadershipView, { defect, leade
 
 /** A blocked leader connects to a member that has just started only after its block, and reports that after the next. */
 function confirmMs(defect: Defect, { timing }: LeadershipView): number {
-  return CONFIRM_MS[defect] + (defect === "MissesMember" ? 2 * toleratedDelayMs(timing.electionMs) : 0);
+  return CONFIRM_MS[defect] + (defect === "MissesMember" ? 2 * timing.waits.toleratedMs : 0);
 }
 
 /** Only a minority can be faulty. If more leaders in a row are slow, the cause is the load, which follows them. */

@@ -1,6 +1,5 @@
 // Whether a node's disk, state machine and connection let it lead. The reducer moves leadership away from a stalled
 // node, and only to an eligible one (`../succession.ts`).
-import { isLongTimeout } from "../blocking.ts";
 import type { Timing } from "./links.ts";
 import type { LeadershipView } from "./view.ts";
 
@@ -30,11 +29,6 @@ export function stallLimitMs({ electionMs }: Timing): number {
 /** After this silence, a leader takes a member for unhealthy, and so does not repeat a failed transfer to it. */
 export function silenceLimitMs({ electionMs }: Timing, needsSuccessor: boolean): number {
   return needsSuccessor ? TRANSFER_SILENCE_SHARE * electionMs : electionMs;
-}
-
-/** Whether a member counts as unhealthy as soon as its connection closes, because its silence would show too late. */
-export function isCloseDecisive({ electionMs }: Timing): boolean {
-  return isLongTimeout(electionMs);
 }
 
 export function fitnessOf({ condition, isTieBreaker, timing }: LeadershipView): Fitness {

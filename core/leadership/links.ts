@@ -1,6 +1,6 @@
 // What the recent round trips of probes say about a link. Probes queue behind everything else that a node sends, so a
 // round trip reflects latency, bandwidth and the load of both processes.
-import { isLongTimeout, toleratedDelayMs } from "../blocking.ts";
+import type { Waits } from "../blocking.ts";
 
 /** Members probe each other this often. */
 export const PROBE_INTERVAL_MS = 1_000;
@@ -34,11 +34,15 @@ export interface Timing {
   readonly lateMs: number;
   /** How long a probe waits for its answer. */
   readonly timeoutMs: number;
+  readonly waits: Waits;
 }
 
-export function timingOf(tickMs: number, electionMs: number, promiseMs: number): Timing {
-  const lateMs = Math.max(MIN_LATE_MS, promiseMs / LATE_DIVISOR, toleratedDelayMs(electionMs));
-  return { tickMs, electionMs, promiseMs, lateMs, timeoutMs: 2 * Math.max(PROBE_INTERVAL_MS, electionMs) };
+export function timingOf(
+  { electionMs, tickMs, waits }: Pick<Timing, "electionMs" | "tickMs" | "waits">,
+  promiseMs: number,
+): Timing {
+  const lateMs = Math.max(MIN_LATE_MS, promiseMs / LATE_DIVISOR, waits.toleratedMs);
+  return { tickMs, electionMs, promiseMs, lateMs, timeoutMs: 2 * Math.max(PROBE_INTERVAL_MS, electionMs), waits };
 }
 
 /** One probe. */
@@ -109,8 +113,8 @@ export function unblockedTripMs(trips: readonly Trip[]): number {
 }
 
 /** Whether a link is too slow for a lease, although a long timeout tolerates a block of that length. */
-export function isLateWithoutBlock(trips: readonly Trip[], { electionMs, promiseMs }: Timing): boolean {
-  return isLongTimeout(electionMs) && unblockedTripMs(trips) > promiseMs / LATE_DIVISOR;
+export function isLateWithoutBlock(trips: readonly Trip[], { promiseMs, waits }: Timing): boolean {
+  return waits.reportsBlocks && unblockedTripMs(trips) > promiseMs / LATE_DIVISOR;
 }
 
 /** Sums up the probes to a member. `trips` is undefined if the member has never been reached. */

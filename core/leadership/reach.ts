@@ -1,6 +1,5 @@
 // How well the members reach each other, from this node's probes and the members' reports.
 import * as O from "fp-ts/lib/Option.js";
-import { shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
 import { STABLE_TIMEOUTS } from "../succession.ts";
@@ -19,8 +18,8 @@ import type { LeadershipView, Peer, Report } from "./view.ts";
 const REPORT_TTL_MS = 2 * PROBE_INTERVAL_MS;
 
 /** Whether a member may have just restarted, and so forgotten its interruptions. The reducer misses a quick restart. */
-export function isSettling({ reconnectedAt }: Peer, now: number, { electionMs }: Timing): boolean {
-  return now - reconnectedAt < STABLE_TIMEOUTS * shortTimeoutMs(electionMs);
+export function isSettling({ reconnectedAt }: Peer, now: number, { waits }: Timing): boolean {
+  return now - reconnectedAt < STABLE_TIMEOUTS * waits.shortTimeoutMs;
 }
 
 /** A member's latest report, however old it is. */

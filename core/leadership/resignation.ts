@@ -2,10 +2,8 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { isLongTimeout, shortTimeoutMs } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
 import type { PriorityClaim } from "./claim.ts";
-import { LATE_DIVISOR } from "./links.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { hasAnsweredSince, reportOf } from "./reach.ts";
 import type { MoveReason } from "./reasons.ts";
@@ -16,9 +14,6 @@ const RESIGN_PAUSE_MS = 1_000;
 
 /** Older processes can write under any leader, so one that only waits for a rollout pauses this many election timeouts. */
 const ROLLOUT_PAUSE_TIMEOUTS = 10;
-
-/** Half of the time that Docker gives a process to stop. */
-const MAX_SHUTDOWN_TRANSFER_MS = 5_000;
 
 export type Departure =
   | { readonly phase: "Staying" }
@@ -175,11 +170,6 @@ function writers({ yieldsToWriters }: Resignation, view: LeadershipView, leading
 
 // ---- A leader that leaves ----
 
-/** How long a closing leader waits for a silent successor. Under short promises, its exit starts an election anyway. */
-export function shutdownTransferMs(electionMs: number, hasShortPromises: boolean): number {
-  return hasShortPromises && isLongTimeout(electionMs) ? MAX_SHUTDOWN_TRANSFER_MS : electionMs;
-}
-
 /** Polls the voters, and resigns in favor of those that have answered and stay. */
 function leave(state: Resignation, view: LeadershipView, leading: Leading): Decided<Resignation> {
   const { departure } = state;
@@ -202,11 +192,10 @@ function leave(state: Resignation, view: LeadershipView, leading: Leading): Deci
  */
 function pollMs(answered: readonly ConnectedMember[], view: LeadershipView, leading: Leading): number {
   const healthy = answered.filter(({ isHealthy }) => isHealthy);
-  const { electionMs, lateMs } = view.timing;
-  if (healthy.length === 0) return shortTimeoutMs(electionMs);
+  const { lateMs, waits } = view.timing;
+  if (healthy.length === 0) return waits.shortTimeoutMs;
   const servers = connectedVoters(view, leading).filter(({ isTieBreaker }) => !isTieBreaker);
-  if (healthy.length >= servers.length) return 0;
-  return isLongTimeout(electionMs) ? shortTimeoutMs(electionMs) / LATE_DIVISOR : lateMs;
+  return healthy.length >= servers.length ? 0 : waits.pollMs ?? lateMs;
 }
 
 function isLeaving({ departure: { phase } }: Resignation): boolean {

@@ -216,12 +216,13 @@ function startOn<Command, Reply, Query, Answer>(
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
   }
   const system = new SystemState(settings.sessions);
-  const { acceptJoins: acceptsJoins, electionMs, join: isAddedByOperator, seeds } = settings;
+  const { acceptJoins: acceptsJoins, electionMs, join: isAddedByOperator, seeds, waits } = settings;
   const config = formingConfig({
     acceptsJoins,
     electionMs,
     isAddedByOperator,
     seeds,
+    waits,
     mayWait: mayWait(settings),
     ...entry,
   }, settings);

@@ -1,7 +1,7 @@
 // Checks whether a node is caught up and in contact with a quorum.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { toleratedDelayMs } from "../../../core/blocking.ts";
+import { waitsOf } from "../../../core/blocking.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 
@@ -28,7 +28,7 @@ const READY_TIMEOUT_MS = 800;
  * stands meanwhile, or a blocked leader would make every node unready.
  */
 export function readinessCheck(node: ProbedNode, clock: Clock, electionMs = 0): () => Promise<boolean> {
-  const toleratedMs = toleratedDelayMs(electionMs);
+  const { toleratedMs } = waitsOf(electionMs);
   if (toleratedMs === 0) return () => isCaughtUp(node, READY_TIMEOUT_MS);
   let wasReady = false;
   let checked = AbortSignal.abort();

@@ -6,7 +6,6 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../core/blocking.ts";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
 import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
@@ -88,8 +87,7 @@ export class Inbound implements WatchingHandler {
   }
 
   get [MIN_SILENCE_MS](): number {
-    const { electionMs } = this.#parts.settings;
-    return isLongTimeout(electionMs) ? electionMs : 0;
+    return this.#parts.settings.waits.minSilenceMs;
   }
 
   admit(identity: PeerIdentity): Either<string, void> {

@@ -3,7 +3,7 @@
 // A job that blocks again as soon as its step has committed leaves the node one round trip for each step. A handshake
 // needs several, and times out during the next block, so no process could join or reconnect. Even the answer to the
 // heartbeat that renews the lease may arrive just after the commit.
-import { isLongTimeout, respiteMs } from "../../../core/blocking.ts";
+import { respiteMs } from "../../../core/blocking.ts";
 import { wait } from "../clock/clock.ts";
 import type { NodeForming } from "./forming/node_forming.ts";
 import type { RequestOptions } from "./contract/raft_node.ts";
@@ -29,8 +29,8 @@ export class Respite {
 
   /** Delays the result of a `request` that has just begun, but not beyond its own limits or the abort of the `run`. */
   after<A>(request: Promise<A>, run: AbortSignal, options: RequestOptions): Promise<A> {
-    const { clock, engine, forming, settings } = this.#parts;
-    if (!isLongTimeout(settings.electionMs)) return request;
+    const { clock, engine, forming, settings: { waits } } = this.#parts;
+    if (waits.maxRespiteMs === 0) return request;
     const [beganAt, { commit }] = [clock.now(), engine.node];
     return request.then(async (result) => {
       const { endedAt, ms } = this.#latestBlocks();
@@ -42,8 +42,8 @@ export class Respite {
           await wait(Math.min(remainingMs, CHECK_MS), clock, run);
         }
       };
-      await holdUntil(endedAt + respiteMs(ms, false));
-      const latest = endedAt + respiteMs(ms, true);
+      await holdUntil(endedAt + respiteMs(waits, ms, false));
+      const latest = endedAt + respiteMs(waits, ms, true);
       if (clock.now() >= latest) return result;
       if (this.#hasMemberBefore(commit) || forming.isUnsettledSince(endedAt - ms)) await holdUntil(latest);
       return result;

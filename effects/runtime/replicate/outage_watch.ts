@@ -1,6 +1,6 @@
 // Explains why a member has no leader: logs each outage once, with its cause and remedy, and then its end.
 import * as O from "fp-ts/lib/Option.js";
-import { outageMs } from "../../../core/blocking.ts";
+import { waitsOf } from "../../../core/blocking.ts";
 import type { Exclusion } from "../../../core/forming/action.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import { type Clock, systemClock, wait } from "../clock/clock.ts";
@@ -35,7 +35,7 @@ export class OutageWatch {
     this.#node = node;
     this.#clock = clock;
     this.#logger = logger;
-    this.#limitMs = outageMs(electionMs);
+    this.#limitMs = waitsOf(electionMs).outageMs;
     this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
     this.#hasOwnId = "id" in options && options.id !== undefined;
     const listed = [...membersById(options.cluster).values()];

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { toleratedDelayMs } from "../../../core/blocking.ts";
+import { waitsOf } from "../../../core/blocking.ts";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
@@ -86,7 +86,7 @@ const ATTEMPT_MS = 5_000;
 export function timeoutsOf(
   { electionMs = 0, requestTimeoutMs }: { readonly electionMs?: number; readonly requestTimeoutMs?: number },
 ): Pick<RetryContext, "attemptMs" | "timeoutMs"> {
-  const attemptMs = Math.max(ATTEMPT_MS, toleratedDelayMs(electionMs));
+  const attemptMs = Math.max(ATTEMPT_MS, waitsOf(electionMs).toleratedMs);
   return { attemptMs, timeoutMs: requestTimeoutMs ?? Math.max(DEFAULT_TIMEOUT_MS, attemptMs) };
 }
 

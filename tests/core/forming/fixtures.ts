@@ -1,5 +1,6 @@
 // Ordinary inputs of `stepForming`, for tests to vary.
 import * as O from "fp-ts/lib/Option.js";
+import { waitsOf } from "../../../core/blocking.ts";
 import type { Founders } from "../../../core/forming/addresses.ts";
 import type { MemberView, NodeEvent, Observation, Opened, View } from "../../../core/forming/observation.ts";
 import type { ProbeAnswer, ProbeResult, Standing } from "../../../core/forming/probe.ts";
@@ -26,6 +27,7 @@ export const PROGRAM: Config = {
   isEphemeral: false,
   acceptsJoins: true,
   electionMs: 1_000,
+  waits: waitsOf(1_000),
 };
 
 export function after(state: Forming, ...observations: Observation[]): Forming {

@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { waitsOf } from "../../../core/blocking.ts";
 import {
   isLateWithoutBlock,
   linkOf,
@@ -10,9 +11,13 @@ import {
 import { isCalm } from "../../../core/leadership/reach.ts";
 import { type Scene, START, table, TIMING, tripsOf, viewOf } from "./views.ts";
 
+function timingWith(tickMs: number, electionMs: number, promiseMs: number) {
+  return timingOf({ tickMs, electionMs, waits: waitsOf(electionMs) }, promiseMs);
+}
+
 Deno.test("the limits for round trips follow the promise and the election timeout", () => {
-  assertEquals(timingOf(100, 1_000, 900), TIMING);
-  const limits = [timingOf(10, 999, 495), timingOf(10, 1_001, 505)].map((one) => [one.lateMs, one.timeoutMs]);
+  assertEquals(timingWith(100, 1_000, 900), TIMING);
+  const limits = [timingWith(10, 999, 495), timingWith(10, 1_001, 505)].map((one) => [one.lateMs, one.timeoutMs]);
   assertEquals(limits, [[100, 2_000], [101, 2_002]]);
 });
 
@@ -76,6 +81,6 @@ table("a cluster is calm", (scene: Scene) => isCalm(viewOf(scene)), [
 Deno.test("with a long timeout, five late round trips in a row count unless a block explains one", () => {
   const slow = (...ms: number[]): Trip[] => tripsOf(ms).map((trip) => ({ ...trip, isSlowWithoutBlock: true }));
   const uneven = slow(7_000, 11_000, 6_500, 9_000);
-  const isLate = (last: readonly Trip[]) => isLateWithoutBlock([...uneven, ...last], timingOf(100, 30_000, 30_000));
+  const isLate = (last: readonly Trip[]) => isLateWithoutBlock([...uneven, ...last], timingWith(100, 30_000, 30_000));
   assertEquals([slow(6_001), slow(6_000), [], tripsOf([7_000])].map(isLate), [true, false, false, false]);
 });

@@ -1,6 +1,7 @@
 // Builds the measurements of node 1. By default it follows node 2 in a healthy cluster of three with default timings.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { waitsOf } from "../../../core/blocking.ts";
 import { type Configuration, configuration, NO_MEMBERS, ofVoters } from "../../../core/configuration.ts";
 import { decideLeadership, initialLeadership, type LeadershipState } from "../../../core/leadership/decide.ts";
 import type { LinkReport, Timing, Trip } from "../../../core/leadership/links.ts";
@@ -16,7 +17,14 @@ import type {
   Work,
 } from "../../../core/leadership/view.ts";
 
-export const TIMING: Timing = { tickMs: 100, electionMs: 1_000, promiseMs: 900, lateMs: 180, timeoutMs: 2_000 };
+export const TIMING: Timing = {
+  tickMs: 100,
+  electionMs: 1_000,
+  promiseMs: 900,
+  lateMs: 180,
+  timeoutMs: 2_000,
+  waits: waitsOf(1_000),
+};
 
 export const WITH_LEARNERS: Configuration = configuration({ ...NO_MEMBERS, voters: [1, 2, 3], learners: [4, 5] });
 

@@ -1,6 +1,7 @@
 // The options of `startNode`, and the values that are derived from them.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { type Waits, waitsOf } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -181,6 +182,7 @@ export interface CompleteSettings<Command, Reply, Query, Answer>
   readonly tickMs: number;
   /** The minimum election timeout in ticks, rounded up. */
   readonly electionTick: number;
+  readonly waits: Waits;
   /** The maximum total size of queued commands. */
   readonly maxQueuedBytes: number;
   /** See `MemoryShares.backlog`. */
@@ -221,6 +223,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     heartbeatMs,
     tickMs: heartbeatMs,
     electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
+    waits: waitsOf(electionMs),
   };
 }
 

@@ -2,6 +2,7 @@
 // probes show and carries out actions, and decides nothing. `node_forming.ts` does the same in the running node.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { waitsOf } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Action, Wait } from "../../../../core/forming/action.ts";
 import { isStatic } from "../../../../core/forming/addresses.ts";
@@ -134,7 +135,8 @@ export function formingConfig(
   { address, appVersion }: Pick<PlaceOptions, "address" | "appVersion">,
 ): Config {
   return {
-    ...{ claim: O.none, seeds: [], expect: O.none, startsOver: "Never", mayWait: true, electionMs: 0 },
+    ...{ claim: O.none, seeds: [], expect: O.none, startsOver: "Never", mayWait: true },
+    ...{ electionMs: 0, waits: waitsOf(0) },
     ...{ isAddedByOperator: false, isProgram: false, isEphemeral: false, acceptsJoins: false },
     address: O.fromNullable(address),
     versions: { appVersion, version: SUPPORTED_VERSION },

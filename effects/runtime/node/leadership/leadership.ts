@@ -4,7 +4,6 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   decideLeadership,
@@ -15,7 +14,7 @@ import {
   whyIgnored,
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
-import { resign, shutdownTransferMs, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
+import { resign, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
 import type {
   LeadershipAction,
   LeadershipEvent,
@@ -115,8 +114,8 @@ export class Leadership {
 
   /** Transfers leadership before a shutdown, to another voter if the first one ends. */
   async transferForShutdown(): Promise<void> {
-    const { clock, connections, engine, settings: { electionMs }, signal } = this.#parts;
-    const deadline = clock.now() + shutdownTransferMs(electionMs, connections.canEndLease);
+    const { clock, connections, engine, settings: { electionMs, waits }, signal } = this.#parts;
+    const deadline = clock.now() + (connections.canEndLease ? waits.shutdownTransferMs : electionMs);
     const tried = new Set<NodeId>();
     while (engine.node.role === "leader" && !signal.aborted && clock.now() < deadline) {
       const transferred = this.transfer({ to: O.none, reason: "Shutdown" }, { timeoutMs: deadline - clock.now() });
@@ -158,7 +157,7 @@ export class Leadership {
     moves.record();
     // If this turn has finished replaying the log, the election must not wait for a slow tick.
     const isUnreported = !engine.node.election.status.connected && connections.isListening;
-    if (isUnreported && isLongTimeout(settings.electionMs)) this.report();
+    if (isUnreported && settings.waits.skipsTimeout) this.report();
     if (engine.node.role !== "leader") return;
     if (engine.node.term !== this.#appliedTerm && hasAppliedEarlierTerms(engine.node)) {
       this.#appliedTerm = engine.node.term;
@@ -198,7 +197,7 @@ export class Leadership {
     const waivesLease = connections.areWatched && !needsLease && !settings.leaseReads;
     const leaseEndsOnDisconnect = connections.canEndLease;
     const connected = status.connected ?? connections.isListening;
-    const hasLongTimeout = connections.areWatched && isLongTimeout(settings.electionMs);
+    const hasLongTimeout = connections.areWatched && settings.waits.skipsTimeout;
     const isKnown = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
       needsLease === status.needsLease && waivesLease === (status.waivesLease ?? false) &&
       connected === (status.connected ?? false) && leaseEndsOnDisconnect === (status.leaseEndsOnDisconnect ?? false) &&

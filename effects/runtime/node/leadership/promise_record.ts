@@ -4,7 +4,7 @@
 // The record must be gone before a leader counts a promise. A leader counts only heartbeat responses that confirm a read
 // round, so those wait for one fsync when a cluster begins to use leases.
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../../core/blocking.ts";
+import { waitsOf } from "../../../../core/blocking.ts";
 import { isPromisedBeyondRestart } from "../../../../core/lease.ts";
 import type { HeartbeatResponse } from "../../../../core/message.ts";
 import type { LocalState } from "../peers/local_state.ts";
@@ -24,7 +24,8 @@ function inheritsRecord({ starts, unpromisedStart }: NodeMetadata, corruption: r
 
 /** Renews the record in the write that counts a start. Otherwise a start that fails would cost the next one a long timeout. */
 export function withInheritedRecord(started: NodeMetadata, corruption: readonly unknown[]): NodeMetadata {
-  const isRenewed = isLongTimeout(started.electionMs) && inheritsRecord(started, corruption);
+  // The stored timeout counts, because the next start would wait for that one.
+  const isRenewed = waitsOf(started.electionMs).skipsTimeout && inheritsRecord(started, corruption);
   return isRenewed ? { ...started, unpromisedStart: started.starts } : started;
 }
 

@@ -1,7 +1,6 @@
 // Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
 // which keeps the cost off the request path.
 import * as O from "fp-ts/lib/Option.js";
-import { toleratedDelayMs } from "../../../../core/blocking.ts";
 import { positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { newestExpect } from "../../../../core/forming/wanted_voters.ts";
@@ -87,9 +86,9 @@ export class SelfWatch {
       this.#tickAt =
         parts.clock.now();
     this.#progress = { applied: parts.applier.index, at: this.#began };
-    const { engine: { node }, journal, settings: { electionMs, tickMs } } = parts;
+    const { engine: { node }, journal, settings: { electionMs, tickMs, waits } } = parts;
     this.#tickMs = tickMs;
-    this.#toleratedMs = toleratedDelayMs(electionMs);
+    this.#toleratedMs = waits.toleratedMs;
     journal.poll(() => {
       const certificate = parts.network.transport?.certificate?.();
       return certificate === undefined ? null : expiryAlarm(node.id, "peer", certificate, journal.now);

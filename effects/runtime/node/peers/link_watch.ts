@@ -1,7 +1,6 @@
 // Tells a silent link from a slow or lossy one, by the probes that all members exchange, followers included.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS, unblockedTripMs } from "../../../../core/leadership/links.ts";
 import type { ClusterGuard } from "./admission.ts";
@@ -77,8 +76,8 @@ export class LinkWatch {
 
   /** Whether tolerated blocks of this process or of the peer can explain slow round trips. */
   mayBeBlock(peer: NodeId): boolean {
-    const { probes, settings: { electionMs } } = this.#parts;
-    return isLongTimeout(electionMs) && unblockedTripMs(probes.peers.get(peer)?.trips ?? []) === 0;
+    const { probes, settings: { waits } } = this.#parts;
+    return waits.reportsBlocks && unblockedTripMs(probes.peers.get(peer)?.trips ?? []) === 0;
   }
 
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {

@@ -2,7 +2,6 @@
 // leader already has the answers.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isLongTimeout } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   linkOf,
@@ -13,7 +12,7 @@ import {
   withTrip,
 } from "../../../../core/leadership/links.ts";
 import type { LeadershipState } from "../../../../core/leadership/decide.ts";
-import { isCloseDecisive, silenceLimitMs } from "../../../../core/leadership/fitness.ts";
+import { silenceLimitMs } from "../../../../core/leadership/fitness.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../clock/clock.ts";
@@ -87,8 +86,7 @@ export class PeerProbes {
     this.#parts = parts;
     this.#startedAt = parts.clock.now();
     parts.network.track(this.#inbound);
-    const { engine, settings: { electionMs, tickMs } } = parts;
-    this.timing = timingOf(tickMs, electionMs, engine.node.options.promiseMs ?? 0);
+    this.timing = timingOf(parts.settings, parts.engine.node.options.promiseMs ?? 0);
   }
 
   /** Follows the latest decision on who should lead. */
@@ -168,11 +166,11 @@ export class PeerProbes {
 
   /** For this node's own report, so that its peers do not take a tolerated block for a slow link. */
   sinceBlockMs(): ProbeReport["sinceBlockMs"] {
-    return isLongTimeout(this.timing.electionMs) ? this.#parts.pauses.sinceLatestMs() : undefined;
+    return this.timing.waits.reportsBlocks ? this.#parts.pauses.sinceLatestMs() : undefined;
   }
 
   #isSlowWithoutBlock(roundTripMs: number, report: ProbeReport | undefined): boolean {
-    return isLongTimeout(this.timing.electionMs) && roundTripMs > hiddenBlockMs(this.#parts.settings) &&
+    return this.timing.waits.reportsBlocks && roundTripMs > hiddenBlockMs(this.#parts.settings) &&
       roundTripMs < Math.min(this.sinceBlockMs() ?? Infinity, report?.sinceBlockMs ?? Infinity);
   }
 
@@ -199,7 +197,7 @@ export class PeerProbes {
       now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
     const isWilling = (isEligible || this.#isLastResort(peer)) && !this.#parts.isLeaving(peer);
     const isOpen = this.#inbound.get(peer);
-    const isGone = isOpen === false && isCloseDecisive(this.timing);
+    const isGone = isOpen === false && this.timing.waits.isCloseDecisive;
     const healthy = isWilling && !isSilent && !isGone && probed?.keepsUp !== false;
     const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
       !cluster.isRefused(peer);

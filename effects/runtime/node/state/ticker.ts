@@ -4,7 +4,7 @@
 // count against an election timer that the message has just reset. The ticks of a long pause are dropped. A follower
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
-import { isLongTimeout, pausedPartMs, toleratedDelayMs } from "../../../../core/blocking.ts";
+import { pausedPartMs } from "../../../../core/blocking.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
@@ -80,8 +80,8 @@ export class Ticker {
 // disk. A block that a long election timeout tolerates is not logged.
 
 /** The longest tolerated block that can fall between two ticks unnoticed. So short a delay proves nothing about its cause. */
-export function hiddenBlockMs({ electionMs, tickMs }: NodeContext["settings"]): number {
-  return isLongTimeout(electionMs) ? tickMs + THRESHOLDS.lateTickMs : 0;
+export function hiddenBlockMs({ tickMs, waits }: NodeContext["settings"]): number {
+  return waits.reportsBlocks ? tickMs + THRESHOLDS.lateTickMs : 0;
 }
 
 export class PauseDetector {
@@ -107,11 +107,11 @@ export class PauseDetector {
 
   /** Monotonic time excluding pauses. Must be called on every tick, since a gap between calls counts as a pause. */
   awakeMs(): number {
-    const { clock, engine, journal, settings: { electionMs, tickMs } } = this.#parts;
+    const { clock, engine, journal, settings: { electionMs, tickMs, waits } } = this.#parts;
     const now = clock.now();
     const ms = now - this.#lastSampleAt;
     this.#lastSampleAt = now;
-    if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= tickMs + toleratedDelayMs(electionMs)) {
+    if (ms >= tickMs + THRESHOLDS.lateTickMs && ms <= tickMs + waits.toleratedMs) {
       this.#pausedMs += pausedPartMs(ms);
       this.endedAt = now;
     } else if (ms > Math.max(electionMs / 2, 2 * tickMs)) {
