@@ -56,6 +56,11 @@ for (const [bug, cause] of Object.entries(RARE_BUGS).filter((_, i) => isFullRun 
   });
 }
 
+longTest("a voter is asked by three rivals, although their calls have failed by then", async () => {
+  const create = withCalls({ bug: "saves a vote only with a new term" });
+  assertEquals((await assertRejects(() => fuzzRaft(create, { seeds: directed(4) }), FuzzFailure)).rule, "two-votes");
+});
+
 /** The faults that the nodes can observe in the first directed schedules. */
 async function observedFaults(without: readonly ("delays" | "duplicates" | "partitions" | "restarts" | "snapshots")[]) {
   const seen = new Set<string>();

@@ -293,8 +293,7 @@ export class Director {
   *#elect(id: number, peers: readonly number[]): Script {
     const node = this.#traffic.node(id);
     for (let attempt = 0; attempt < MAX_ELECTION_ATTEMPTS && !this.#isLeader(id); attempt++) {
-      const isCampaigning = this.#timedOut.has(id) ||
-        (attempt === 0 && node.role === "candidate" && this.#star?.center === id);
+      const isCampaigning = attempt === 0 && node.role === "candidate" && this.#star?.center === id;
       if (!isCampaigning) yield* this.#awaitCampaign(id, attempt === MAX_ELECTION_ATTEMPTS - 1);
       yield* this.#canvass({ center: id, peers: attempt === 0 ? peers : this.#peersOf(id), isAnswered: true });
       // A winner may send nothing until its next heartbeat.

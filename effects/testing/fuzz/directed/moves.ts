@@ -192,14 +192,13 @@ class Plan {
     const [behind, winner, last] = nodes;
     const voters = [...peers.slice(RIVALS), this.#leader].slice(0, this.#quorum);
     this.#replicate(peers.filter((peer) => peer !== behind), Number(this.#uses.commands), true);
-    this.moves.push({ type: "timeout", nodes }, { type: "campaign", node: behind, peers: voters, isAnswered: true });
+    const campaign = (node: number): Move => ({ type: "campaign", node, peers: voters, isAnswered: true });
+    this.moves.push({ type: "timeout", nodes }, campaign(behind));
     if (this.#uses.restarts) this.moves.push(...voters.map((node): Move => ({ type: "restart", node })));
-    this.moves.push(
-      { type: "elect", node: winner, peers: voters },
-      { type: "campaign", node: last, peers: voters, isAnswered: true },
-    );
+    // A caller that has stopped waiting for its votes needs a second campaign.
+    this.moves.push(campaign(winner), campaign(last), { type: "elect", node: winner, peers: voters });
     this.#leaders.push(winner);
-    this.#campaigns++;
+    this.#campaigns += 2;
   }
 
   /** Adds the election of `node`, and the campaigns that fail around it. */
