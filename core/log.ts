@@ -42,8 +42,9 @@ export class Log {
 
   /** An empty log that starts after `snapshot`. */
   static after(snapshot: EntryId = ORIGIN): Log {
-    const body = { snapshot, base: snapshot.index + 1, blocks: [] };
-    return new Log(body, NO_ENTRIES, snapshot.index, snapshot.term, NO_ENTRIES);
+    // A host may pass a whole `Snapshot`. Its data must not travel in the `prev` of an `Append`.
+    const { index, term } = snapshot;
+    return new Log({ snapshot: { index, term }, base: index + 1, blocks: [] }, NO_ENTRIES, index, term, NO_ENTRIES);
   }
 
   /** A log of `entries`, which follow `snapshot` without gaps. */
@@ -179,7 +180,7 @@ export class Log {
 
   /** An empty log that starts after a received snapshot (§7). */
   restore(snapshot: Snapshot): Log {
-    return Log.after({ index: snapshot.index, term: snapshot.term });
+    return Log.after(snapshot);
   }
 }
 

@@ -123,6 +123,13 @@ describe("Log", () => {
     assertEquals(Log.after().last, ORIGIN);
   });
 
+  it("keeps only the position of a whole snapshot", () => {
+    const snapshot = { index: 5, term: 2, configuration: NO_MEMBERS, data: new Uint8Array(3) };
+    for (const log of [Log.after(snapshot), Log.of(snapshot, entriesFrom(6, 2, 3))]) {
+      assertEquals(log.snapshot, { index: 5, term: 2 });
+    }
+  });
+
   it("knows the term at the position of its snapshot, and none before it", () => {
     const log = Log.of({ index: 5, term: 2 }, entriesFrom(6, 2, 3));
     assertEquals([4, 5, 6, 7, 8].map((index) => log.knows(index)), [false, true, true, true, false]);
