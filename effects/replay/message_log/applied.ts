@@ -5,6 +5,7 @@ import { digestOf } from "../checks/safety/evidence.ts";
 import { describePosition } from "../checks/safety/leader_logs.ts";
 import { type ProofLine, type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { CommandTexts } from "./command_text.ts";
+import type { DrivenRun } from "./driven/driven_run.ts";
 import { type AppliedCommand, type Events, type NodeNames, peerMessageOf } from "./log_event.ts";
 
 /** Each one costs a search of the log, and the later ones usually follow from the first. */
@@ -61,12 +62,14 @@ interface AppliedOptions {
   /** What was added to the indexes of the messages. */
   readonly indexOffset: number;
   readonly names: NodeNames;
+  readonly driven?: DrivenRun | undefined;
 }
 
 export function checkApplied(
   events: Events,
-  { indexOffset, names }: AppliedOptions,
+  options: AppliedOptions,
 ): { readonly violations: readonly SafetyViolation[]; readonly notes: readonly string[] } {
+  const { indexOffset, names } = options;
   const texts = new CommandTexts(events, names.nameOf);
   const bare = (one: Application): Application => ({ ...one, text: texts.commandOf(one) });
   const notes: string[] = [];
@@ -80,7 +83,7 @@ export function checkApplied(
     if (first === undefined) firsts.set(index, second);
     if (first === undefined || found.has(index)) continue;
     const outcome = texts.compare(first, second);
-    if (outcome === "different") found.set(index, conflict(events, bare(first), bare(second), indexOffset));
+    if (outcome === "different") found.set(index, conflict(events, bare(first), bare(second), options));
     if (outcome === "sameWithoutFields" && notes.length === 0) {
       notes.push(FIELDS_DROPPED);
     }
@@ -88,7 +91,12 @@ export function checkApplied(
   return { violations: [...found.values()], notes };
 }
 
-function conflict(events: Events, first: Application, second: Application, indexOffset: number): SafetyViolation {
+function conflict(
+  events: Events,
+  first: Application,
+  second: Application,
+  { driven, indexOffset }: AppliedOptions,
+): SafetyViolation {
   const quote = ({ text }: Application): string =>
     `\`${text.slice(0, MAX_QUOTED_CHARS)}${text.length > MAX_QUOTED_CHARS ? "…" : ""}\``;
   const message = `node ${second.node} applies ${
@@ -96,7 +104,7 @@ function conflict(events: Events, first: Application, second: Application, index
   } at index ${second.index}, where node ${first.node} applied ${quote(first)}`;
   const histories = [historyOf(events, first), historyOf(events, second)];
   const { cause, step } = selfContradiction(events, second, histories, indexOffset) ??
-    diagnose(events, histories, second.index);
+    diagnose(events, histories, second.index, driven);
   const proof = [
     { line: first.line, note: `node ${first.node} applies index ${first.index}` },
     ...histories.flatMap(({ copies, node }) =>
@@ -155,7 +163,8 @@ function historyOf(events: Events, { at, index, node }: Pick<Application, "at" |
     }
     const isVerified = from === node ||
       (isTaken && message.type === "Append" && message.prev.index + message.entries.length >= index);
-    const isOpen = !history.commit?.isVerified || (message.type === "Heartbeat" && rejectedAt > history.commit.at);
+    const isOpen = !history.commit?.isVerified ||
+      ((message.type === "Heartbeat" || (isVerified && from !== node)) && rejectedAt > history.commit.at);
     if (commit >= index && isOpen) history.commit = { at: i, line, from, term, isVerified };
   }
   return history;
@@ -170,6 +179,7 @@ function diagnose(
   events: Events,
   histories: readonly History[],
   index: number,
+  driven: DrivenRun | undefined,
 ): { readonly cause: string; readonly step?: ProofLine } {
   const at = (line: number, what: string, cause: string) => ({
     cause,
@@ -180,9 +190,8 @@ function diagnose(
     // A leader does not resend an inherited entry if every follower claims to have it.
     const wanted = entrySentIn(events, commit.term, index) ??
       historyOf(events, { at: commit.at, index, node: commit.from }).copies.at(-1)?.entry;
-    if (
-      wanted === undefined || isSameEntry(wanted, copies.at(-1)?.entry) || (commit.isVerified && copies.length === 0)
-    ) continue;
+    if (wanted === undefined || isSameEntry(wanted, copies.at(-1)?.entry)) continue;
+    if (commit.isVerified && copies.length === 0 && mayHold(events, node, wanted, driven)) continue;
     const what =
       `node ${node} learns that index ${index} is committed, but has not accepted the leader's entry of term ${wanted.term}`;
     if (commit.isVerified) return at(commit.line, what, CAUSES.unchecked);
@@ -211,6 +220,19 @@ function diagnose(
     `node ${node} must replace its entry with ${describePosition(a.entry)}`,
     CAUSES.kept,
   );
+}
+
+/** Only a log of `fuzz` can show that a node has got an entry neither in an append nor in a snapshot. */
+function mayHold(events: Events, node: NodeId, wanted: Entry, driven: DrivenRun | undefined): boolean {
+  if (!driven?.isComplete || driven.facts.some((one) => one.kind === "possibleSnapshot" && one.node === node)) {
+    return true;
+  }
+  return events.some((event) => {
+    const message = peerMessageOf(event);
+    if (message?.type === "InstallSnapshot") return message.to === node;
+    return message?.type === "Append" && (message.to === node || message.from === node) &&
+      message.entries.some(({ index, term }) => index === wanted.index && term === wanted.term);
+  });
 }
 
 /** The entry at `index` that the leader of `term` sends to any node. */

@@ -1,5 +1,5 @@
 /** A log of `fuzz` is checked with its order, crashes and snapshots. Any other log is not. */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 
@@ -212,4 +212,68 @@ Deno.test("a response that echoes its snapshot does not make the follower a lead
     { from: 2, to: 1, term: 1, type: "InstallSnapshotResponse", snapshot: { index: 1, term: 1 } },
   ].map(({ from, to, ...body }) => JSON.stringify({ from, to, body }));
   assertEquals(right(checkLog(lines)).violations, []);
+});
+
+/** The violation of `rule` in a log whose first line after the start is line 3. */
+function violationOf(rule: string, lines: readonly string[]) {
+  const { cause, evidence } = right(checkLog(["raftfold: voters 1 2 3", START, ...lines])).violations
+    .find((one) => one.rule === rule)!;
+  return { cause, proof: evidence.map(({ line, note }) => `${line} ${note}`).join("\n") };
+}
+
+const withIds = (line: string, id: number, request?: number): string =>
+  line.replace('"body"', `"msgId":"m${id}",${request === undefined ? "" : `"inReplyTo":"m${request}",`}"body"`);
+
+Deno.test("a crash is blamed if it came between the sending of two votes, whenever they arrive", () => {
+  const ask = (from: number): string => withIds(message("RequestVote", from, 2, 2), from);
+  const grant = (to: number): string => withIds(message("RequestVoteResponse", 2, to, 2), 10 + to, to);
+  const orders = [
+    [ask(1), CRASH, ask(3), LATE, grant(1), grant(3)],
+    [ask(1), CRASH, ask(3), grant(3), LATE, grant(1)],
+    [message("RequestVote", 1, 2, 2), CRASH, LATE, message("RequestVoteResponse", 2, 1, 2), ask(3), grant(3)],
+  ];
+  for (const lines of orders) {
+    const { cause, proof } = violationOf("two-votes", lines);
+    assertMatch(cause, /^Node 2 crashes in between/);
+    assertMatch(proof, /^4 node 2 crashes/);
+  }
+  const unrelated = [[CRASH, ask(1), grant(1), ask(3), grant(3)], [ask(1), ask(3), grant(1), CRASH, LATE, grant(3)]];
+  for (const lines of unrelated) assertNotMatch(violationOf("two-votes", lines).cause, /crash|persist/);
+});
+
+Deno.test("a vote for a longer but older log says how to compare logs", () => {
+  const vote = (index: number): string =>
+    findings(START, [append(2), ACK, message("RequestVote", 3, 2, 3, { index, log_term: 1 }), VOTES_LATER[1]]);
+  assertEquals([5, 1].map((index) => vote(index).includes("only if the last terms are equal")), [true, false]);
+});
+
+Deno.test("the proof has the append that a node accepted although it never got the previous entry", () => {
+  const after = (index: number): string => message("Append", 1, 2, 2, { index, log_term: 2, commit: 1 });
+  const rejected = [after(3), message("AppendResponse", 2, 1, 2, { index: 3, reject: true })];
+  const lines = [append(3), ...applies(1, 1), ...rejected, after(2), "raftfold: applied 2 1 old"];
+  const { cause, proof } = violationOf("invariant", lines);
+  assertMatch(cause, /^A follower must reject an append unless/);
+  assertMatch(proof, /^7 the logs diverge/m);
+  assertNotMatch(violationOf("invariant", [snapshot(2), ...lines]).proof, /diverge/);
+});
+
+Deno.test("a rejection after a snapshot is not blamed on the appends before it", () => {
+  const call = (request: object, response?: object): string =>
+    JSON.stringify({ from: 1, to: 2, request: { leaderId: 1, ...request }, response });
+  const send = (term: number, prevLogIndex: number, count: number, success = true): string => {
+    const entries = Array(count).fill({ term, command: "a" });
+    return call({ term, prevLogIndex, prevLogTerm: prevLogIndex && term, entries, leaderCommit: 0 }, { term, success });
+  };
+  const install = call({ term: 2, lastIncludedIndex: 1, lastIncludedTerm: 2 }, { term: 2 });
+  const rejections = [send(2, 3, 0, false), send(2, 3, 0, false)];
+  const histories = {
+    "conflict-kept": [send(1, 0, 3), send(2, 0, 3)],
+    "entries-truncated": [send(2, 0, 3), send(2, 0, 2)],
+  };
+  const kinds = (lines: readonly string[]): string[] => right(checkLog(lines)).hints.map(({ kind }) => kind);
+  for (const [kind, before] of Object.entries(histories)) {
+    assertEquals([kinds([...before, ...rejections]), kinds([...before, install, ...rejections])], [[kind], []]);
+  }
+  assertEquals(kinds([send(1, 0, 3), install, send(2, 1, 2), ...rejections]), ["match-rejected"]);
+  assertEquals(kinds([install, send(2, 1, 2), send(2, 1, 1), ...rejections]), ["entries-truncated"]);
 });

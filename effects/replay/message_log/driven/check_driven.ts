@@ -10,6 +10,13 @@ import type { DrivenRun } from "./driven_run.ts";
 import { refusesInOwnTerm, TermOrder } from "./term_order.ts";
 
 const TERM_FALLS = "A handler adopts a lower term, and clears the vote with it. It must refuse such a message.";
+const LONGER_LOG = "The candidate's last term is lower, and indexes count only if the last terms are equal.";
+
+/** The lines between which a node has made a promise and broken it. */
+interface Span {
+  readonly start: number;
+  readonly end: number;
+}
 
 /** Returns the first violation of each order, because the later ones follow from it. */
 export function checkOrder(events: Events, run: DrivenRun, indexOffset: number): readonly SafetyViolation[] {
@@ -34,20 +41,24 @@ export function withLossExplained(
   found: SafetyViolation,
   node: NodeId,
   events: Events,
-  { facts }: DrivenRun,
+  run: DrivenRun,
 ): SafetyViolation {
   const { evidence, line, message, rule } = found;
-  // The first line of the proof may have been in flight during a crash, so any earlier crash counts.
-  const hasCrashed = facts.some((one) => one.kind === "crash" && one.node === node && one.line < line);
-  const cause = hasCrashed
+  const span = spanOf(found, node, events, run);
+  const latest = (kind: string): number | undefined =>
+    run.facts.findLast((one) => one.kind === kind && one.node === node && isWithin(span, one.line))?.line;
+  const hasCrashed = latest("crash") !== undefined;
+  const isComparison = prefersLongerLog(found, events);
+  const usual = hasCrashed
     ? found.cause
     : Object.values(IN_RESTART).reduce((text, clause) => text.replace(clause, ""), found.cause);
-  const isBetween = (one: { readonly node: NodeId; readonly line: number }): boolean =>
-    one.node === node && isWithinProof(found, one.line);
-  const latest = (kind: string): number | undefined =>
-    facts.findLast((one) => one.kind === kind && isBetween(one))?.line;
-  const snapshot = events.findLast((event) => isBetween(event) && peerMessageOf(event)?.type === "InstallSnapshot");
-  const fall = rule === "two-votes" && !hasCrashed ? termFallOf(found, node, events) : null;
+  const cause = isComparison ? `${usual} ${LONGER_LOG}` : usual;
+  // The promise may itself be the answer to a snapshot.
+  const snapshot = events.findLast((event) =>
+    event.node === node && (event.line === span.start || isWithin(span, event.line)) &&
+    peerMessageOf(event)?.type === "InstallSnapshot"
+  );
+  const fall = rule === "two-votes" && !hasCrashed ? termFallOf(found, span, node, events) : null;
   if (fall !== null) return violation(rule, line, message, [...evidence, fall], `${TERM_FALLS} Otherwise: ${cause}`);
   const state = rule === "two-votes" ? "vote" : "log";
   const suspects = [
@@ -59,7 +70,7 @@ export function withLossExplained(
     ...state === "vote" ? [] : [{
       line: snapshot?.line,
       note: "gets a snapshot",
-      advice: "it must ignore a stale one, and keep the entries that follow one whose last entry it has",
+      advice: "it must ignore a stale one, and keep the entries that follow one whose last entry it has, but no others",
     }, {
       line: latest("compaction"),
       note: "compacts its log",
@@ -69,19 +80,19 @@ export function withLossExplained(
   ].flatMap((one) => one.line === undefined ? [] : [{ ...one, line: one.line }]);
   const proof = [
     ...suspects.map(({ line, note }) => ({ line, note: `node ${node} ${note}` })),
-    ...suspects.length === 0 ? suspectRequest(found, node, events) : [],
+    ...suspects.length === 0 ? suspectRequest(found, span, node, events) : [],
   ];
   const causes = suspects.map(({ advice, note }) => `Node ${node} ${note} in between: ${advice}.`);
-  const ordered = prefersLongerLog(found, events) ? [cause, causes.join(" ")] : [causes.join(" "), cause];
+  const ordered = isComparison ? [cause, causes.join(" ")] : [causes.join(" "), cause];
   return violation(rule, line, message, [...evidence, ...proof], ordered.filter(Boolean).join(" Otherwise: "));
 }
 
 /** The request of an earlier term that the node has answered in that term, between its two votes. */
-function termFallOf(found: SafetyViolation, node: NodeId, events: Events): ProofLine | null {
+function termFallOf(found: SafetyViolation, span: Span, node: NodeId, events: Events): ProofLine | null {
   const term = claimOf(found, node, events)?.term ?? 0;
   const requests = new Map<string, number>();
   for (const event of events) {
-    const message = isWithinProof(found, event.line) ? peerMessageOf(event) : null;
+    const message = isWithin(span, event.line) ? peerMessageOf(event) : null;
     if (message === null || message.term >= term) continue;
     const isRefusal = message.type === "AppendResponse"
       ? O.isSome(message.hint)
@@ -100,12 +111,27 @@ function claimOf({ line }: SafetyViolation, node: NodeId, events: Events): PeerM
   return event === undefined ? null : peerMessageOf(event);
 }
 
-function isWithinProof({ evidence, line }: SafetyViolation, other: number): boolean {
-  return other > (evidence.at(0)?.line ?? line) && other < line;
+/** A message is logged when it arrives, which may be long after the node has sent it, and after its later messages. */
+function spanOf({ evidence, line }: SafetyViolation, node: NodeId, events: Events, run: DrivenRun): Span {
+  const proof = new Set([line, ...evidence.map((one) => one.line)]);
+  const own = run.facts.filter((one) => one.node === node);
+  const sendings = [...proof].map((at): Span => {
+    const isOwn = events.some((event) => event.line === at && peerMessageOf(event)?.from === node);
+    const request = isOwn ? run.requests.get(at) : undefined;
+    if (request !== undefined) return { start: request, end: request };
+    const isOld = own.some((one) => one.kind === "sentBeforeCrash" && one.line === at - 1);
+    const crash = isOld ? own.findLast((one) => one.kind === "crash" && one.line < at) : undefined;
+    return { start: crash === undefined ? at : crash.line - 0.5, end: at };
+  });
+  return { start: Math.min(...sendings.map(({ start }) => start)), end: Math.max(...sendings.map(({ end }) => end)) };
+}
+
+function isWithin({ end, start }: Span, line: number): boolean {
+  return line > start && line < end;
 }
 
 /** The leader's message that may have cleared the node's vote, or have truncated its log to the length that it shows. */
-function suspectRequest(found: SafetyViolation, node: NodeId, events: Events): readonly ProofLine[] {
+function suspectRequest(found: SafetyViolation, span: Span, node: NodeId, events: Events): readonly ProofLine[] {
   const { rule } = found;
   const claim = claimOf(found, node, events);
   const isSuspect = (message: PeerMessage | null): boolean =>
@@ -113,7 +139,7 @@ function suspectRequest(found: SafetyViolation, node: NodeId, events: Events): r
     (rule === "two-votes"
       ? message.term === claim?.term
       : message.type === "Append" && claim?.type === "RequestVote" && endOf(message) === claim.last.index);
-  const suspect = events.findLast((event) => isWithinProof(found, event.line) && isSuspect(peerMessageOf(event)));
+  const suspect = events.findLast((event) => isWithin(span, event.line) && isSuspect(peerMessageOf(event)));
   const note = rule === "two-votes"
     ? `node ${node} hears from the leader of that term`
     : `node ${node} gets an append that ends before that entry`;

@@ -35,6 +35,10 @@ export interface DrivenRun {
   hasExactTerms: boolean;
   /** The term of each such message, by its id. */
   readonly terms: Map<string, number>;
+  /** The line of each message, by its id. */
+  readonly lines: Map<string, number>;
+  /** By the line of a response, the line of the request that it names. */
+  readonly requests: Map<number, number>;
 }
 
 /** What `fuzz` proposes. A node need not report any other entry, such as a leader's empty one. */
@@ -60,7 +64,16 @@ export function withLine(
   for (const [kind, pattern] of text.startsWith("# ") ? PATTERNS : []) {
     const found = pattern.exec(text);
     if (found === null) continue;
-    if (kind === "start") return { facts: [], isComplete: true, hasExactTerms: true, terms: new Map() };
+    if (kind === "start") {
+      return {
+        facts: [],
+        isComplete: true,
+        hasExactTerms: true,
+        terms: new Map(),
+        lines: new Map(),
+        requests: new Map(),
+      };
+    }
     run?.facts.push({ kind, line, node: Number(found.groups?.node ?? 0), index: Number(found.groups?.index ?? 0) });
   }
   const delivery = run && DELIVERY.exec(text);
@@ -75,6 +88,9 @@ export function withLine(
     if (isOpaque || isSilent) run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
     return run;
   }
+  const requestLine = run.lines.get(request);
+  if (requestLine !== undefined) run.requests.set(line, requestLine);
+  if (id !== undefined) run.lines.set(id, line);
   for (const message of events.flatMap((event) => peerMessageOf(event) ?? [])) {
     const isPositive = message.type === "AppendResponse"
       ? O.isNone(message.hint)

@@ -115,6 +115,8 @@ class Run {
   readonly supported = new Map<NodeId, Set<number>>();
   /** By node and index, the term of each entry that the node wrote and sent as leader. */
   readonly written = new Map<NodeId, number[]>();
+  /** For each node, the lines on which it gets a snapshot, with or without an answer. */
+  readonly snapshots = new Map<NodeId, number[]>();
   /** The least by which a reported match index exceeds the end of its append, which is the field's convention. */
   matchOffset = Infinity;
   /** The first vote request of the lowest term. */
@@ -128,6 +130,7 @@ class Run {
         entryOf(this.candidates, message.term, () => new Set()).add(message.from);
         if (message.term < (this.firstCampaign?.term ?? Infinity)) this.firstCampaign = message;
       }
+      if (message.type === "InstallSnapshot" && "message" in happened) pushTo(this.snapshots, message.to, event.line);
       if (isFromLeader(message)) this.leaders.set(message.term, message.from);
       for (const { index, term } of message.type === "Append" ? message.entries : []) {
         if (term === message.term) entryOf(this.written, message.from, () => [])[index] ??= term;
@@ -189,7 +192,13 @@ function checkAppends(
   /** The terms of the entries that the node has accepted, and the latest append that covered one of them again. */
   const held: number[] = [];
   let overlap: { readonly line: number; readonly index: number; readonly isConflict: boolean } | null = null;
+  const snapshots = run.snapshots.get(calls.get(0).request.to) ?? [];
+  let [snapshotCount, snapshotLine] = [0, 0];
   for (const { line, reply, request } of calls) {
+    // A snapshot may replace the whole log, so the appends before it explain no later rejection.
+    while (snapshots[snapshotCount] < line) {
+      [snapshotLine, held.length, overlap] = [snapshots[snapshotCount++], 0, null];
+    }
     if (request.type === "InstallSnapshot") commit = Math.max(commit, request.snapshot.index);
     if (request.type !== "Append") continue;
     const [{ prev }, end] = [request, request.prev.index + request.entries.length];
@@ -206,7 +215,7 @@ function checkAppends(
       if (overlap?.isConflict && prev.index >= overlap.index) overlap = null;
       for (const { index, term } of request.entries) {
         const written = run.written.get(request.to)?.[index] ?? Infinity;
-        const own = held[index] ?? (written < request.term ? written : undefined);
+        const own = held[index] ?? (written < request.term && snapshotLine === 0 ? written : undefined);
         if (own !== undefined && !overlap?.isConflict) overlap = { line, index, isConflict: own !== term };
         held[index] = term;
       }
@@ -215,6 +224,7 @@ function checkAppends(
       commit = Math.max(commit, request.commit);
     } else if (prev.index <= acked && prev.index >= commit && !isFirst && (prev.index === 0) === (prev.term === 0)) {
       // A follower may have compacted committed entries, and may reject the request that raises its term.
+      if (ackLine < snapshotLine) continue;
       const text = prev.index === 0
         ? `${node} rejects an append that starts at the beginning of the log`
         : `${node} rejects an append after index ${prev.index}, although it has acknowledged that index in the same term`;
