@@ -2,30 +2,35 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { many } from "../../replay/common/describe.ts";
 import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
-import { FuzzFailure, PROGRAM_OUTPUTS } from "../../testing/fuzz/failure.ts";
+import { FuzzFailure, NOT_REPEATABLE, PROGRAM_OUTPUTS } from "../../testing/fuzz/failure.ts";
 import { fuzzSubject, planOf } from "../../testing/fuzz/fuzz_raft.ts";
 import { Program } from "../../testing/fuzz/program.ts";
 import { countSeeds } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { ValuesOf } from "../parameter.ts";
+import { terminalRenderer } from "../terminal/drawing.ts";
 import { type Output, withProgress } from "../terminal/output.ts";
 import type { fuzzOptions } from "./fuzz_options.ts";
 import { formatCount } from "./report.ts";
 
 type Options = ValuesOf<typeof fuzzOptions>;
 
+/** The time between two lines of progress, where no bar can be drawn. */
+const PROGRESS_LINE_MS = 30_000;
+
 export function fuzz(options: Options, output: Output): TaskEither<Problem, ExitCode> {
   const { seeds, ...others } = options;
   const plan = seeds === undefined ? planOf() : { listed: seeds, added: [] };
+  const total = countSeeds([...plan.listed, ...plan.added]);
   return withProgress(
     output,
-    countSeeds([...plan.listed, ...plan.added]),
+    total,
     (bar) =>
       attempt(async (): Promise<ExitCode> => {
         const program = new Program(options.program, options.timeoutMs);
+        const onRun = output.terminal ? (passed: number) => bar.update(passed, passed) : progressLines(output, total);
         try {
-          const summary = await fuzzSubject(program, others, (count) => bar.update(count, count), plan)
-            .finally(() => bar.stop());
+          const summary = await fuzzSubject(program, others, onRun, plan).finally(() => bar.stop());
           const lines = [
             ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
             summary.coverage,
@@ -44,6 +49,23 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
         }
       }),
   );
+}
+
+function progressLines(
+  { drawing: { clock } = terminalRenderer, err }: Output,
+  total: number,
+): (passed: number, failedSeed?: number) => void {
+  let printedAt = clock.now();
+  return (passed, failedSeed) => {
+    const now = clock.now();
+    if (now - printedAt < PROGRESS_LINE_MS) return;
+    printedAt = now;
+    err(
+      failedSeed === undefined
+        ? `${formatCount(passed)} of ${formatCount(total)} runs have passed.`
+        : `Seed ${failedSeed} has failed. Shrinking its schedule.`,
+    );
+  };
 }
 
 async function reportFailure(
@@ -67,7 +89,8 @@ async function reportFailure(
   if (json) return output.out(JSON.stringify({ good: false, seed, rule, message, log: file, stderr }));
   output.out(message);
   if (stderr !== undefined) output.out(`The program's own output of this run: ${stderr}`);
-  output.out(`To repeat it, use --seeds ${seed}.${file === null ? "" : ` replay and view open its log: ${file}`}`);
+  const purpose = message.includes(NOT_REPEATABLE) ? "To try it again" : "To repeat it";
+  output.out(`${purpose}, use --seeds ${seed}.${file === null ? "" : ` replay and view open its log: ${file}`}`);
 }
 
 const OUTPUT_HEADER = "# raftfold fuzz: the program's standard error in seed";

@@ -14,13 +14,20 @@ const PROGRAM_STEP_COST = 4;
 /** Most of the steps of a run that stalls come after its faults, so candidates get less time to recover. */
 const SHRINK_RECOVERY_TIMEOUTS = 15;
 
-const NOT_REPEATABLE =
+export const NOT_REPEATABLE =
   "This seed may not repeat, so keep the log: the nodes have randomness, time or shared state of their own.";
 
-/** Compaction can only change the timing of these failures. */
-const TERM_RULES: readonly unknown[] = ["two-votes", "two-leaders", "leader-without-majority", "figure-2"];
+/** The proofs of these rules show a wrong term or a wrong count, with or without compaction. */
+const COUNTING_RULES: readonly unknown[] = [
+  "two-votes",
+  "two-leaders",
+  "leader-without-majority",
+  "commit-without-majority",
+  "commit-of-older-term",
+  "figure-2",
+];
 const NEEDS_COMPACTION =
-  "This schedule passes without compaction, so also check the code for snapshots: the offset of log indexes, the entries that are kept, and what is saved and restored.";
+  "This schedule passes without compaction, possibly by chance. If the usual cause does not apply, check the code for snapshots: the offset of log indexes, the entries that are kept, and what is saved and restored.";
 
 /** The first run of {@linkcode fuzzRaft} that failed. Its message is the whole report. */
 export class FuzzFailure extends Error {
@@ -55,11 +62,12 @@ export function failsBy(check: (run: Run) => Verdict): (cluster: Cluster) => boo
   return (cluster) => check({ cluster, stall: null }).rule !== null;
 }
 
-/** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. */
+/** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. Calls `onTry` before each attempt. */
 export async function investigate(
   failed: Run,
   schedule: Schedule,
   check: (run: Run) => Verdict,
+  onTry: () => unknown,
 ): Promise<FuzzFailure> {
   const { lines, settings } = failed.cluster;
   const hangs = ({ cluster }: Run): boolean => cluster.thrown?.error instanceof Hang;
@@ -71,6 +79,7 @@ export async function investigate(
   const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
   let steps = 0;
   const tryInstead = async (candidate: Schedule): Promise<boolean> => {
+    await onTry();
     const run = await runSchedule(settings, candidate, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
     const verdict = check(run);
     const isSame = verdict.rule === best.verdict.rule;
@@ -105,7 +114,7 @@ export async function investigate(
   // If the same schedule can pass by chance, a pass without compaction shows nothing.
   const failsAgain = check(again).rule === original.verdict.rule;
   const { compactions, transcript } = best.run.cluster.machines;
-  if (failsAgain && compactions > 0 && !transcript.isOwn && !TERM_RULES.includes(best.verdict.rule)) {
+  if (failsAgain && compactions > 0 && !transcript.isOwn && !COUNTING_RULES.includes(best.verdict.rule)) {
     const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots" && type !== "compact");
     if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
   }

@@ -113,11 +113,14 @@ export function planOf(seeds: Seeds = DEFAULT_SEEDS): SeedPlan {
   return { listed, added: [{ from, to: from + Math.ceil(seeds / SEEDS_PER_DIRECTED) - 1 }] };
 }
 
-/** Like {@linkcode fuzzRaft}, but prints nothing. `onSeed` gets the number of runs that have passed. */
+/**
+ * Like {@linkcode fuzzRaft}, but prints nothing. After each run, `onRun` gets the number of runs that have passed, and
+ * the seed that is being shrunk, if any.
+ */
 export async function fuzzSubject(
   subject: Subject,
   options: SubjectOptions,
-  onSeed?: (count: number) => unknown,
+  onRun?: (passed: number, failedSeed?: number) => unknown,
   { added, listed }: SeedPlan = planOf(options.seeds),
 ): Promise<FuzzSummary> {
   checkOptions(options);
@@ -146,7 +149,7 @@ export async function fuzzSubject(
     const schedule = (isDirected(seed) ? movesOf : scheduleOf)(seed, size, omitted);
     const run = await runSchedule(settings, schedule, failsBy(check));
     const { gap, rule } = check(run);
-    if (rule !== null) throw await investigate(run, schedule, check);
+    if (rule !== null) throw await investigate(run, schedule, check, () => onRun?.(passed, seed));
     if (gap !== null) gaps[passed < seeds ? "listed" : "added"].push(`first in seed ${seed}: ${gap}`);
     if (passed < seeds) messages += run.cluster.network.sent;
     installs += run.cluster.machines.installs;
@@ -154,7 +157,7 @@ export async function fuzzSubject(
     for (const situation of run.reached ?? []) reached.add(situation);
     if (isDirected(seed)) directed++;
     passed++;
-    await onSeed?.(passed);
+    await onRun?.(passed);
   }
   if (unapplied !== null) throw failureOf(base.seed, unapplied, check(unapplied), [NOTHING_APPLIED]);
   const unchecked = [

@@ -7,7 +7,7 @@ import { type Habits, withMessages } from "./paper_raft.ts";
 
 const [bug] = Deno.args;
 const nodes: CompactingNode[] = [];
-let answer: { send: object[]; apply: object[]; store?: unknown; snapshots?: true };
+let answer: { send: { to: number; message: object }[]; apply: object[]; store?: unknown; snapshots?: true };
 let now = 0;
 
 for await (const line of createInterface({ input: process.stdin })) {
@@ -21,7 +21,7 @@ for await (const line of createInterface({ input: process.stdin })) {
       random: seededRandom(event.seed).next,
       clock: { now: () => now },
       store: { get: (_) => event.store, set: (_, value) => void (answer.store = value) },
-      send: (to, message) => void answer.send.push({ to, message }),
+      send: (to, message) => void answer.send.push({ to, message: message as object }),
       apply: (index, command) => void answer.apply.push({ index, command }),
     } as RaftHost);
   }
@@ -37,5 +37,6 @@ for await (const line of createInterface({ input: process.stdin })) {
     if (bug === "chats") console.log("got a message");
     nodes[event.node].receive(event.message, event.from);
   }
+  if (bug === "votes twice") answer.send.forEach((one) => Object.assign(one.message, { noise: Math.random() }));
   console.log(JSON.stringify(answer));
 }

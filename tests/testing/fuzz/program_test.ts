@@ -5,7 +5,8 @@ import { attemptNow } from "../../../effects/runtime/problem.ts";
 import { parseAnswer } from "../../../effects/testing/fuzz/program.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { waitFor } from "../../support/wait.ts";
-import { ROOT, run } from "../../cli/replay/command_line.ts";
+import { ROOT, run, runWith } from "../../cli/replay/command_line.ts";
+import { DrawnBars } from "../../cli/terminal/drawn_bars.ts";
 import { longTest } from "../../support/long.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
@@ -27,6 +28,21 @@ longTest("fuzz passes a correct program, and saves a log that replay confirms fo
   const printed = await Deno.readTextFile(JSON.parse(faulty.out).stderr);
   assertEquals(printed.match(/first start of node 1/g)?.length, 1);
   assertEquals(await Deno.readTextFile(`${log}.stderr`), "the user's own");
+});
+
+longTest("fuzz reports the progress of a long run on a redirected standard error", async () => {
+  const fuzz = (msPerRun: number) =>
+    runWith({ drawing: new DrawnBars(msPerRun) }, "fuzz", "--seeds", "1..2", "--", Deno.execPath(), "run", ADAPTER);
+  const [short, long] = [await fuzz(1_000), await fuzz(20_000)];
+  assertEquals([short.err, long.err, long.out], ["", "2 of 2 runs have passed.", short.out]);
+});
+
+longTest("fuzz reports that it shrinks, and does not promise to repeat a random program", async () => {
+  const options = ["--seeds", "5000000004", "--out", `${tempDirectory()}/failure.log`, "--"];
+  const program = [Deno.execPath(), "run", ADAPTER, "votes twice"];
+  const { err, out } = await runWith({ drawing: new DrawnBars(20_000) }, "fuzz", ...options, ...program);
+  assertMatch(err, /^Seed 5000000004 has failed. Shrinking its schedule/);
+  assertMatch(out, /may not repeat.*\nTo try it again, use --seeds 5000000004\./s);
 });
 
 longTest("fuzz explains a program that hangs, exits, prints something else or is missing", async () => {

@@ -69,6 +69,20 @@ for (const [field, cause] of Object.entries(STALE_INPUTS)) {
   });
 }
 
+longTest("a wrong count is not blamed on snapshots, although its schedule passes without compaction", async () => {
+  const create: Create = (host) => {
+    const habits: { bug?: "commits with a minority" } = {};
+    const node = withCalls(habits)(host);
+    const compact: CompactingNode["compact"] = (index, snapshot) => {
+      habits.bug = "commits with a minority";
+      return node.compact(index, snapshot);
+    };
+    return { ...node, compact };
+  };
+  const { message, rule } = await failureOf(fuzzRaft(create, { seeds: [3], exerciseSnapshots: true }));
+  assertEquals([rule, message.includes("code for snapshots")], ["commit-without-majority", false]);
+});
+
 longTest("a failure that does not repeat is not blamed on compaction", async () => {
   let count = 0;
   const create = onCompactedIndex("lastIncludedIndex", () => count++ === 0 && fail("only once"));
