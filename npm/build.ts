@@ -53,7 +53,9 @@ function bundleDependencies(): void {
   // The bundler finds a package behind a lazy import only if it is cached and in the lock file.
   deno("cache", ...LOCKED, ...BUNDLED);
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
-  bundle("effects/kv/lua/fengari_modules.ts", `${MODULES}/effects/kv/lua/fengari_modules.js`);
+  const lua = `${MODULES}/effects/kv/lua/fengari_modules.js`;
+  bundle("effects/kv/lua/fengari_modules.ts", lua);
+  edit(lua, withoutRequire);
   // The command shares no code with the library. It must start wherever it is installed, without resolving a package,
   // and it is one file, so that a running node needs nothing that a deploy may have deleted.
   const programs = { cli: COMMAND, sqlite_worker: "effects/kv/store/sqlite/sqlite_worker.ts" };
@@ -62,6 +64,14 @@ function bundleDependencies(): void {
     bundle(source, target);
     edit(target, (text) => withPlainImports(text).replace('"./seed_worker.ts"', '"./seed_worker.js"'));
   }
+}
+
+/** Imports the built-in modules that a bundle requires. Its `require` would crash a user's CommonJS bundle, which has no URL. */
+function withoutRequire(text: string): string {
+  const call = /\b__require\("node:(\w+)"\)/g;
+  const names = new Set([...text.matchAll(call)].map(([, name]) => name));
+  const imports = [...names].map((name) => `import node_${name} from "node:${name}";\n`).join("");
+  return imports + text.replace(/^.*_createRequire\b.*\n/gm, "").replace(call, "node_$1");
 }
 
 /** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */
@@ -78,6 +88,8 @@ function addDeclarations(): void {
 
 function bundle(source: string, target: string): void {
   deno("bundle", ...LOCKED, "--output", target, source);
+  // The bundler names each module of a package by its path in this machine's cache.
+  edit(target, (text) => text.replaceAll(/^(\s*"|\/\/ )[^"\n]*\/npm\/[^/"\n]+\/(?=[^"\n]+\/\d+\.\d+\.)/gm, "$1"));
 }
 
 function deno(...args: readonly string[]): string {

@@ -2,6 +2,7 @@
 // few iterations needs `TARBALL`, the result of `npm pack`.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import project from "../../deno.json" with { type: "json" };
 import manifest from "../../package.json" with { type: "json" };
@@ -70,6 +71,19 @@ Deno.test("the chunks of the npm package", {
     const sources = ENTRIES.flatMap(([, path]) => [...loadedBy(built(path)).values()]);
     const lazy = sources.flatMap((source) => [...source.matchAll(/\bimport\("\.[^"]*?(\w+)[.a-z]*"\)/g)]);
     assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["monitor"]));
+  });
+
+  await t.step("only SQLite's worker, which can do without it, asks for the URL that a CommonJS bundle lacks", () => {
+    const files = new Map(ENTRIES.flatMap(([, path]) => [...loadedBy(built(path))]));
+    const asking = [...files].filter(([, source]) => source.includes("import.meta.url"));
+    assertEquals(asking.map(([url]) => basename(url)), ["sqlite_worker.js"]);
+  });
+
+  await t.step("bundled modules are named without a path of the machine that built them", () => {
+    for (const entry of [built(project.exports["./kv"]), new URL("dist/command/cli.js", base)]) {
+      const source = [...loadedBy(entry).values()].join("\n");
+      assertEquals(/"([^"\n]*)fengari\/[\d.]+\/src\/lvm\.js"/.exec(source)?.[1], "");
+    }
   });
 
   await t.step("SQLite finds its worker in both formats", async () => {
