@@ -11,7 +11,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import { resolve } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Cancel, type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
@@ -21,7 +20,7 @@ import {
   StateCorruption,
   type SystemRecord,
 } from "../../runtime/node/contract/state_machine.ts";
-import { IS_UNLINKED, isMissing } from "../../runtime/disk/unlinked.ts";
+import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
@@ -362,16 +361,16 @@ export class ReadingConnection {
   readonly #readers: PairReader[] = [];
   #inTransaction = false;
   #isClosed = false;
-  readonly #path: string;
+  readonly #names: readonly string[];
 
   constructor(path: string, cacheBytes: number) {
-    this.#path = resolve(path);
+    this.#names = namesOf(path);
     this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
   }
 
   /** Whether the file was deleted by someone else. The store closes its reader before it removes a database. */
   get isUnlinked(): boolean {
-    return !this.#isClosed && isMissing(this.#path);
+    return !this.#isClosed && this.#names.every(isMissing);
   }
 
   /** Returns the reader for a family, starting a transaction if none is open. */

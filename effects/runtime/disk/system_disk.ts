@@ -2,14 +2,14 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "../input/file_error.ts";
 import { isInstance } from "../realm.ts";
 import { type Disk, DiskError, type DiskFile, NO_INODES } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
-import { IS_UNLINKED } from "./unlinked.ts";
+import { IS_UNLINKED, namesOf } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
@@ -68,12 +68,11 @@ class SystemFile implements DiskFile {
    */
   #syncFile: number;
   readonly #path: string;
-  /** Still names the file after the program has changed its working directory. */
-  readonly #absolutePath: string;
+  readonly #names: readonly string[];
 
   constructor(path: string, flags: number) {
     this.#path = path;
-    this.#absolutePath = resolve(path);
+    this.#names = namesOf(path);
     this.#file = fs.openSync(path, flags, OWNER_FILE);
     try {
       this.#syncFile = "Deno" in globalThis ? fs.openSync(path, fs.constants.O_RDWR) : this.#file;
@@ -120,10 +119,14 @@ class SystemFile implements DiskFile {
     attempt(this.#path, () => fs.ftruncateSync(this.#file, size));
   }
 
-  // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
   [IS_UNLINKED](): boolean {
+    return this.#names.every((name) => this.#isGoneFrom(name));
+  }
+
+  // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
+  #isGoneFrom(name: string): boolean {
     try {
-      const [named, own] = [fs.statSync(this.#absolutePath), fs.fstatSync(this.#file)];
+      const [named, own] = [fs.statSync(name), fs.fstatSync(this.#file)];
       return own.nlink === 0 && own.ino !== named.ino;
     } catch (error) {
       return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR"; // A lack of permission proves nothing.

@@ -1,5 +1,6 @@
 // Lets a file of the real file system, and a storage or database on it, report that it was deleted while it is open.
 import fs from "node:fs";
+import { resolve } from "node:path";
 
 /** The key of the method. A symbol cannot collide with a field of a user's disk or storage. */
 export const IS_UNLINKED: unique symbol = Symbol("raftfold.isUnlinked");
@@ -11,6 +12,14 @@ interface WithUnlinked {
 /** Whether the next start is known not to find this file, this storage's log or this database. */
 export function isUnlinked(opened: object & WithUnlinked): boolean {
   return opened[IS_UNLINKED]?.() ?? false;
+}
+
+/**
+ * The paths that may still find a file which is being opened. The absolute one does so after the program has changed its
+ * working directory, and a relative one after that directory was renamed.
+ */
+export function namesOf(path: string): readonly string[] {
+  return [resolve(path), path];
 }
 
 /** Whether nothing has this name. A lack of permission proves nothing. */

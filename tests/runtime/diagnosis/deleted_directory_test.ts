@@ -120,3 +120,35 @@ longTest("narrow permissions raise no alarm, also if they are revoked, and do no
     assertEquals(stdout, expected, stderr);
   }
 });
+
+longTest(
+  "a file with a relative path counts as deleted only if neither that path nor the absolute one finds it",
+  async () => {
+    const root = tempDirectory();
+    const source = (path: string): URL => new URL(`../../../effects/${path}`, import.meta.url);
+    const program = `
+    import { fileStorage } from "${source("mod.ts")}";
+    import { sqliteStore } from "${source("kv/mod.ts")}";
+    import { isUnlinked } from "${source("runtime/disk/unlinked.ts")}";
+    const [storage, store] = [await fileStorage("data/raft").open(), await sqliteStore({ folder: "data/kv" })];
+    const report = (what) => console.log(what, isUnlinked(storage.right), isUnlinked(store.right.durability));
+    Deno.renameSync("../app", "../moved");
+    report("working directory renamed:");
+    Deno.renameSync("../moved", "../app");
+    Deno.chdir("..");
+    report("working directory changed:");
+    Deno.removeSync("app/data", { recursive: true });
+    report("deleted:");
+    Deno.exit();`;
+    Deno.mkdirSync(`${root}/app`);
+    Deno.writeTextFileSync(`${root}/main.js`, program);
+    const { stderr, stdout } = await runDeno(["run", "-qA", `--config=${CONFIG}`, "../main.js"], {
+      cwd: `${root}/app`,
+    });
+    assertEquals(stdout.trim().split("\n"), [
+      "working directory renamed: false false",
+      "working directory changed: false false",
+      "deleted: true true",
+    ], stderr);
+  },
+);
