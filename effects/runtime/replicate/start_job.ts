@@ -107,6 +107,9 @@ interface LatestCall {
 /** The pause after a member has stopped for lack of descriptors or memory. A standby may take over meanwhile. */
 const SHORTAGE_PAUSE_MS = 2_500;
 
+/** A reload waits this long for the replaced run. A job that ends in an endless wait would otherwise never run again. */
+const MAX_RELOAD_WAIT_MS = 60_000;
+
 /** Stands by, and runs a member while it holds the directory. */
 class JobWorker {
   readonly closing: AbortController = new AbortController();
@@ -130,7 +133,7 @@ class JobWorker {
     const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
     const rarely = limitRepeats(logger, { clock, everyMs: 60_000 });
     const { signal } = this.closing;
-    if (!this.#latestRun.returned.aborted && !signal.aborted) logger.log("error", RELOAD_WAITS, { dataDir });
+    if (!this.#latestRun.returned.aborted && !signal.aborted) void this.#limitWaitForReplacedRun();
     try {
       for (;;) {
         if (!this.#latestRun.returned.aborted) await this.#untilAbleToRun();
@@ -155,6 +158,19 @@ class JobWorker {
       this.closing.abort(); // a later call displaces nothing
       throw error;
     }
+  }
+
+  /** Counts the replaced job's run as returned once the time for it is over. */
+  async #limitWaitForReplacedRun(): Promise<void> {
+    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    logger.log("error", RELOAD_WAITS, { dataDir });
+    const over = new AbortController();
+    this.#latestRun.returned.addEventListener("abort", () => over.abort());
+    this.#latestRun.returned = over.signal;
+    await withAnySignal([over.signal, this.closing.signal], (stop) => wait(MAX_RELOAD_WAIT_MS, clock, stop));
+    if (over.signal.aborted || this.closing.signal.aborted) return;
+    logger.log("error", RELOAD_GIVES_UP, { dataDir });
+    over.abort();
   }
 
   #describeLoss(): string {
@@ -219,7 +235,10 @@ const SECOND_JOB =
   "as tasks of one job, or give each its own name with local, or its own ports and dataDir with cluster. If this " +
   "replacement is intended, close the first job before it.";
 
-const RELOAD_WAITS = "startJob has replaced a job whose run has not returned yet, and the new job waits for it. Pass " +
-  "`signal` to everything that the job awaits, or restart the process.";
+const RELOAD_WAITS = "startJob has replaced a job whose run has not returned yet, and the new job waits for it, " +
+  "for up to a minute. Pass `signal` to everything that the job awaits, or restart the process.";
+
+const RELOAD_GIVES_UP =
+  "The run of the replaced job has not returned within a minute, so the new job starts beside it.";
 
 const SHORTAGE = "This worker lacks file descriptors or memory, so it passes the job's directory on and stands by.";

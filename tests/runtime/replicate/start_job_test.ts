@@ -236,6 +236,25 @@ test("a reload waits for a run that outlasts close, and says so", async () => {
   await settle(second.close());
 });
 
+test("a reload waits only a minute for a run that never returns", async () => {
+  const { clock, events, local, logged, runs, settle, work } = setUp();
+  const endless: LeaderJob = async (signal, fence) => {
+    await work("job")(signal, fence);
+    await new Promise(() => {});
+  };
+  const options = { ...local, jobGraceMs: 100 };
+  const first = startJob(options, endless);
+  await runs(1);
+  const second = startJob(options, endless);
+  await settle(first.stopped);
+  await clock.advance(55_000);
+  assertEquals(events, ["job runs", "job returns"]);
+  await clock.advance(5_000);
+  assertStringIncludes(logged.join(), "so the new job starts beside it");
+  await runs(2);
+  await settle(second.close());
+});
+
 test("after close has given up on a run that never returns, a new call runs the job", async () => {
   const { local, runs, settle, work } = setUp();
   for (const count of [1, 2]) {
