@@ -40,7 +40,7 @@ class Parts {
     reportOf: (id: number) => this.reports.get(id),
     follow: () => this.decisions++,
   };
-  settings = { appVersion: 1, leaderPriority: 0, leaseReads: false };
+  settings = { appVersion: 1, leaderPriority: 0, leaseReads: false, waits: TIMING.waits };
   system = { cluster: { version: 6 } };
 }
 
