@@ -73,6 +73,9 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  if ((bits & AVOIDS_STALLS) === 0) return withEtcdStalls(read.right);
-  return (bits & CHECKS_PEERS) === 0 ? withEtcdTrust(read.right) : read.right;
+  if ((bits & CHECKS_PEERS) === 0) return ((bits & AVOIDS_STALLS) === 0 ? withEtcdStalls : withEtcdTrust)(read.right);
+  if ((bits & AVOIDS_STALLS) === 0) {
+    throw reader.failure("invalid reducer options (no release checks peers but stalls)");
+  }
+  return read.right;
 }
