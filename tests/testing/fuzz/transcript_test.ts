@@ -55,9 +55,17 @@ if (isFullRun) {
 
 longTest("a response that no request waits for is not taken for a queue", async () => {
   const create: Create = (host) => {
-    host.clock.setTimeout(() => host.send(host.peers[0], { term: 0, success: false, isIdle: true }), 500);
+    // A response on a link that has never carried an append rightly suggests that the appends are not recognized.
+    let leader = 0;
+    host.clock.setTimeout(() => leader !== 0 && host.send(leader, { term: 0, success: false, isIdle: true }), 500);
     const node = withMessages()(host);
-    return { ...node, receive: (message, from) => message.isIdle || node.receive(message, from) };
+    return {
+      ...node,
+      receive(message, from) {
+        if ("prevLogIndex" in message) leader = from;
+        return message.isIdle || node.receive(message, from);
+      },
+    };
   };
   assertEquals((await fuzzSubject({ create }, { seeds: times(20, 2) })).unchecked, []);
 });
