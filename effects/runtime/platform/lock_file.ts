@@ -177,10 +177,14 @@ function ownedByThread(file: number): () => void {
   if (path === undefined) return closer(file);
   const writer = bun.file(file).writer();
   const holdsLock = (link: string): boolean =>
-    O.toNullable(O.tryCatch(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK"))) ??
-      false;
-  const links = O.toNullable(O.tryCatch(() => descriptorsOf(process.pid, path))) ?? [];
-  const isDuplicated = links.filter(holdsLock).length > 1;
+    inspect(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK")) ?? false;
+  let isDuplicated: boolean;
+  try {
+    isDuplicated = descriptorsOf(process.pid, path).filter(holdsLock).length > 1;
+  } catch (error) {
+    writer.end(); // A shortage fails this attempt, because a lock on the original would outlast the thread.
+    throw error;
+  }
   if (isDuplicated) fs.closeSync(file);
   return () => {
     writer.end();

@@ -77,3 +77,16 @@ for (const role of Deno.build.os === "linux" ? ["standby", "holder"] : []) {
     assertGreater(deploy.holder, holder);
   }, isFullRun ? ["node", "bun"] : ["node"]);
 }
+
+if (Deno.build.os === "linux" && INSTALLED_RUNTIMES.includes("bun")) {
+  longTest("in Bun, a thread that has met a shortage of descriptors frees the lock when it ends", async () => {
+    await using deploy = new Deploy("bun");
+    await Promise.all([deploy.start({ threads: 2 }), deploy.start({ threads: 2 })]);
+    await deploy.settle();
+    // Each round ends the thread that took over during the previous round's `EMFILE`.
+    for (const call of ["lstat", "readFile", "lstat"]) {
+      await failing(call)(deploy, { ...seededRandom(1), next: () => 0 });
+      await deploy.settle();
+    }
+  });
+}
