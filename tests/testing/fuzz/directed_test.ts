@@ -44,7 +44,7 @@ for (const [name, create] of Object.entries({ calls: withCalls(), messages: with
   });
 }
 
-for (const [bug, cause] of Object.entries(RARE_BUGS).filter((_, i) => isFullRun || i % 9 === 1)) {
+for (const [bug, cause] of Object.entries(RARE_BUGS).filter((_, i) => isFullRun || i % 6 === 1)) {
   longTest(`40 directed schedules name the cause if a Raft ${bug}`, async () => {
     const run = (seeds: { from: number; to: number } | number[]): Promise<FuzzFailure> =>
       assertRejects(() => fuzzRaft(withMessages({ bug } as Habits), { seeds, exerciseSnapshots: true }), FuzzFailure);
