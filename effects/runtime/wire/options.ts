@@ -73,9 +73,8 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  if ((bits & CHECKS_PEERS) === 0) return ((bits & AVOIDS_STALLS) === 0 ? withEtcdStalls : withEtcdTrust)(read.right);
-  if ((bits & AVOIDS_STALLS) === 0) {
-    throw reader.failure("invalid reducer options (no release checks peers but stalls)");
-  }
-  return read.right;
+  const [stalls, trusts] = [(bits & AVOIDS_STALLS) === 0, (bits & CHECKS_PEERS) === 0];
+  if (stalls && !trusts) throw reader.failure("invalid reducer options (no release checks peers but stalls)");
+  if (stalls) return withEtcdStalls(read.right);
+  return trusts ? withEtcdTrust(read.right) : read.right;
 }
