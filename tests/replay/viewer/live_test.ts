@@ -72,6 +72,18 @@ async function write({ nodes }: Started, key: string): Promise<void> {
   }
 }
 
+/** Clicks while an update waits for the worker, and resolves when the worker has answered. */
+const CLICK_FIRST_STEP_DURING_UPDATE = `new Promise((resolve) => {
+  const post = Worker.prototype.postMessage;
+  Worker.prototype.postMessage = function (message) {
+    post.call(this, message);
+    if (message.request.type !== "locate") return;
+    Worker.prototype.postMessage = post;
+    document.querySelector('[aria-label="First step"]').click();
+    this.addEventListener("message", ({ data }) => data.id === message.id && resolve());
+  };
+})`;
+
 Deno.test(inBrowser(
   "the page shows committed writes and resumes after a cluster restart",
   (page) =>
@@ -88,7 +100,7 @@ Deno.test(inBrowser(
         // Messages in flight at the end must not be shown as lost.
         assertEquals(await page.locator(".step b.bad").count(), 0);
 
-        await page.getByRole("button", { name: "First step" }).click();
+        await page.evaluate(CLICK_FIRST_STEP_DURING_UPDATE);
         await page.getByRole("heading", { name: "Before the first step" }).waitFor();
         assertEquals(
           await page.getByRole("checkbox", { name: "follow" }).isChecked(),
@@ -97,6 +109,7 @@ Deno.test(inBrowser(
         );
         await first.kill();
         await page.getByRole("status").getByText("The cluster is not responding.").waitFor();
+        assert(await page.getByRole("heading", { name: "Before the first step" }).isVisible(), "the selection moved");
         let again: Started;
         [second, again] = await Cluster.start(folder, port);
         assertEquals(again.viewer, started.viewer);

@@ -146,7 +146,8 @@ async function extendBranch(more: Branch): Promise<void> {
   if (was !== null && was.number === number && number > 0 && branchIndex.value === more.branch) {
     const { node, run, step } = was;
     const answer = await client.ask({ type: "locate", branch: more.branch, node, run, step });
-    if (answer.type === "found" && answer.number !== null) number = answer.number;
+    // The user may have selected another step meanwhile.
+    number = (selected.value === number && answer.type === "found" ? answer.number : null) ?? selected.value;
   }
   const isUntouched = view.value === initialView && !live.value;
   batch(() => {
