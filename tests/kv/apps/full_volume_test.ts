@@ -5,20 +5,15 @@ import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { left, right, some } from "../../support/either.ts";
-import { longTest, runsLongTests } from "../../support/long.ts";
 import { times } from "../../support/times.ts";
 import { randomWrites } from "../machine/random_writes.ts";
-import { canMount, withSmallVolumes } from "./small_volumes.ts";
+import { runOnSmallVolume, volumeTest as test, withSmallVolumes } from "./small_volumes.ts";
 import { waitFor } from "../../support/wait.ts";
 
-if (runsLongTests && !canMount) {
-  console.error(
-    "WARNING: the tests on full volumes are skipped, because `unshare --map-root-user --mount` fails here.",
-  );
-}
-const test = canMount ? longTest : Deno.test.ignore;
-
 const [VOLUME_MIB, KEYS] = [48, 30_000];
+
+/** On a full volume, writes wait while a replica check reads the database. How long that takes depends on the machine. */
+const OUTLASTS_REPLICA_CHECK = ["--timeout-ms", "30000"];
 
 /** A connection and a queue. A node that is stuck fails the test by a timeout. */
 async function connect(cluster: ProcessCluster, id: number) {
@@ -77,8 +72,7 @@ async function fill(cluster: ProcessCluster, seed: number): Promise<void> {
     await send(redis, many(300, () => ["expire", `key:${count++ % KEYS}`, "900"]));
     await send(redis, many(100, next));
     return await send(redis, many(300, () => ["eval", wasteful, "1", `hash:${count++}`])) < 290;
-  });
-  await worker.close(true);
+  }).finally(() => worker.close(true));
   assertMatch(await redis.set("one more", "").catch((error: Error) => error.message), /^DISKFULL/);
 }
 
@@ -117,8 +111,13 @@ for (let seed = 1; seed <= times(4, 1); seed++) {
       }
       assertEquals(cluster.unexpectedExits(), []);
       await wait(2_500, systemClock); // Closed ioredis clients leave timers behind.
-    }));
+    }, OUTLASTS_REPLICA_CHECK));
 }
+
+test("whatever the WAL has taken on a full volume can be checkpointed", async () => {
+  const program = new URL("../store/full_volume_program.ts", import.meta.url);
+  assertEquals(await runOnSmallVolume(8, program, `${times(60, 20)}`), "done\n");
+});
 
 test("deletes that free no page do not leave the reserve to the WAL", () =>
   withSmallVolumes(1, 32, async ({ cluster, shell }) => {

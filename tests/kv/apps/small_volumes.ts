@@ -2,18 +2,38 @@
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { right } from "../../support/either.ts";
-import { runsLongTests } from "../../support/long.ts";
+import { longTest, runsLongTests } from "../../support/long.ts";
 import { run } from "../redis/real_clients.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 
 const UNSHARE = ["--map-root-user", "--mount"];
 
-export const canMount: boolean = runsLongTests &&
+const canMount: boolean = runsLongTests &&
   await run("unshare", [...UNSHARE, "mount", "-t", "tmpfs", "volume", "/tmp"]).then(
     ({ code }) => code === 0,
     () => false,
   );
+
+if (runsLongTests && !canMount) {
+  console.error(
+    "WARNING: the tests on full volumes are skipped, because `unshare --map-root-user --mount` fails here.",
+  );
+}
+
+/** Registers a long test that mounts a volume. */
+export const volumeTest = canMount ? longTest : Deno.test.ignore;
+
+/** Runs a Deno program whose first argument is a tmpfs of `mib`, and returns its output. */
+export async function runOnSmallVolume(mib: number, program: URL, ...args: readonly string[]): Promise<string> {
+  let output = "";
+  await inFolder(async (folder) => {
+    const mount = `mount -t tmpfs -o size=${mib}m volume "$0"; exec "$@"`;
+    const command = [Deno.execPath(), "run", "--quiet", "--allow-all", program.href, folder, ...args];
+    output = (await run("unshare", [...UNSHARE, "sh", "-ec", mount, folder, ...command])).out;
+  });
+  return output;
+}
 
 export interface SmallVolumes {
   readonly cluster: ProcessCluster;
@@ -26,6 +46,7 @@ export function withSmallVolumes(
   nodes: number,
   mib: number,
   work: (volumes: SmallVolumes) => Promise<void>,
+  flags: readonly string[] = [],
 ): Promise<void> {
   return inFolder(async (folder) => {
     const mount =
@@ -35,7 +56,7 @@ export function withSmallVolumes(
     for await (const _ of keeper.stdout) break;
     const enter = [`--target=${keeper.pid}`, "--user", "--mount", "--preserve-credentials", `--wd=${Deno.cwd()}`];
     const program = ["nsenter", ...enter, ...selfCommand(), "serve"];
-    const cluster = new ProcessCluster({ nodes, folder, electionMs: 1_000, heartbeatMs: 100, program });
+    const cluster = new ProcessCluster({ nodes, folder, electionMs: 1_000, heartbeatMs: 100, program, flags });
     const shell = async (id: number, command: string): Promise<string> =>
       (await run("nsenter", [...enter, "sh", "-c", `cd "$0" && ${command}`, cluster.locationOf(id).data])).out;
     try {

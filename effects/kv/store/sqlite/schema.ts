@@ -152,10 +152,15 @@ export class Tables {
 
   /** Writes buffered rows, the changed system records and the facts, and commits the open transaction. */
   commit(applied: number, records: readonly SystemRecord[]): void {
+    this.finish(applied, records);
+    this.#database.exec("COMMIT");
+  }
+
+  /** Like `commit`, but leaves the transaction open. */
+  finish(applied: number, records: readonly SystemRecord[]): void {
     for (const { key, value } of records) this.#records.set(ENCODER.encode(key), value);
     for (const table of [...this.families, this.#records]) table.flush();
     writeFacts(this.#database, applied, this.#records.count, this.families.map(({ count }) => count));
-    this.#database.exec("COMMIT");
   }
 }
 

@@ -11,6 +11,7 @@ import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { StoreFailure } from "../store.ts";
+import { CheckpointRoom } from "./checkpoint_room.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
 import { type PendingRow, readPending, removePending, storePending } from "./pending_rows.ts";
@@ -44,6 +45,7 @@ export class WritingConnection {
   readonly #path: string;
   readonly #wal: WalGuard;
   readonly #database: DatabaseSync;
+  readonly #room: CheckpointRoom;
   #tables: Tables;
   #applied: number;
   /** The rows of the last commit that remain to be written. */
@@ -54,20 +56,23 @@ export class WritingConnection {
     this.#path = path;
     const wal = this.#wal = new WalGuard(path);
     // The process may have been killed during a transaction that filled the disk.
-    if (this.#scratchBytes() === MIN_SCRATCH_BYTES) wal.trimAsScanned();
+    const isFull = this.#scratchBytes() === MIN_SCRATCH_BYTES;
+    if (isFull) wal.trimAsScanned();
     this.#database = connect(path, cacheBytes >> 10, (database) => prepareToWrite(database, wal.durable));
+    this.#room = new CheckpointRoom(path, this.#database, cacheBytes);
     try {
       ({ applied: this.#applied, hasChecksums: this.hasChecksums } = readFacts(this.#database));
       this.#tables = new Tables(this.#database);
       if (wal.isCheckpointed) wal.endCheckpoint(this.#applied);
       else this.sync(true); // A killed process may have left commits that are not synced yet.
+      if (isFull && wal.isCheckpointed) this.#room.trim();
       this.truncateWal();
       for (this.#pending = readPending(this.#database); this.#pending !== null; this.truncateWal()) {
         if (!this.writePending()) throw new StoreFailure("Cannot complete the last write: the disk is full.");
         this.sync(true);
       }
     } catch (error) {
-      this.#database.close();
+      this.close();
       throw error;
     }
   }
@@ -124,7 +129,8 @@ export class WritingConnection {
         this.#database.exec("BEGIN IMMEDIATE");
         for (const family of cleared) this.#tables.families[family].clear();
         writeRows();
-        this.#tables.commit(index, records);
+        this.#tables.finish(index, records);
+        this.#room.commit();
       });
     const { families } = this.#tables;
     if (!commitWith(() => forEachSorted(blocks, (family, key, value) => families[family].set(key, value)))) {
@@ -147,7 +153,8 @@ export class WritingConnection {
         this.#database.exec("BEGIN IMMEDIATE");
         for (const { family, key, value } of rows) this.#tables.families[family].set(key, value);
         if (rows.length === pending.length) removePending(this.#database);
-        this.#tables.commit(this.#applied, []);
+        this.#tables.finish(this.#applied, []);
+        this.#room.commit();
       });
       if (!isWritten) continue;
       this.#pending = rows.length === pending.length ? null : pending.slice(count);
@@ -185,6 +192,7 @@ export class WritingConnection {
 
   close(): void {
     this.#database.close();
+    this.#room.close();
   }
 
   #transact(write: () => void): boolean {
@@ -200,6 +208,7 @@ export class WritingConnection {
         // SQLite has already rolled the transaction back.
       }
       this.#wal.trim();
+      this.#room.reserve();
       this.#tables = new Tables(this.#database); // Discards the buffered rows and their counts.
       return false;
     }

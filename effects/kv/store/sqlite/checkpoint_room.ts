@@ -1,0 +1,89 @@
+// Makes sure that whatever a nearly full volume has taken into the WAL can also be checkpointed.
+//
+// A commit writes only to the WAL, and the database file grows at the next checkpoint. If the WAL has taken the room for
+// that, it can never be emptied, and not even a delete can commit. So the file is extended before the commit.
+import fs from "node:fs";
+import { dirname } from "node:path";
+import type { DatabaseSync } from "node:sqlite";
+import { volumeSpace } from "../../../runtime/disk/volume.ts";
+import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
+import { isDiskFull } from "./row_checksum.ts";
+import { PAGE_BYTES } from "./schema.ts";
+
+/** SQLite never writes this page, and on Windows its locks there forbid it. */
+const LOCK_PAGE_AT = 1 << 30;
+
+/** SQLite can exceed the size of a small cache. */
+const CACHE_SLACK_BYTES = 1 << 20;
+
+export class CheckpointRoom {
+  readonly #path: string;
+  readonly #database: DatabaseSync;
+  /** The most that a commit adds to the WAL. SQLite has already written the pages that did not fit into its cache. */
+  readonly #maxCommitBytes: number;
+  /** Stays open, because closing any descriptor of a file releases all POSIX locks that SQLite holds on it. */
+  #descriptor: number | null = null;
+
+  constructor(path: string, database: DatabaseSync, cacheBytes: number) {
+    this.#path = path;
+    this.#database = database;
+    this.#maxCommitBytes = 2 * cacheBytes + CACHE_SLACK_BYTES;
+  }
+
+  /** Commits the open transaction. Throws if the volume cannot take both the transaction and its checkpoint. */
+  commit(): void {
+    const [size, needed] = [this.#fileBytes(), this.#databaseBytes()];
+    const freeBytes = needed > size ? volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity : Infinity;
+    if (freeBytes >= needed - size + this.#maxCommitBytes) return this.#database.exec("COMMIT");
+    try {
+      this.#extend(size, needed);
+      this.#database.exec("COMMIT");
+    } catch (error) {
+      fs.ftruncateSync(this.#open(), size);
+      throw error;
+    }
+  }
+
+  /** Takes the room for the earlier commits. Call when the store has to wait for space, because the log keeps growing. */
+  reserve(): void {
+    try {
+      this.#extend(this.#fileBytes(), this.#databaseBytes());
+    } catch (error) {
+      if (!isDiskFull(error, dirname(this.#path))) throw error; // Another program has taken it.
+    }
+  }
+
+  /** Frees what a killed process took for a transaction that it did not commit. The WAL must be checkpointed. */
+  trim(): void {
+    const [size, needed] = [this.#fileBytes(), this.#databaseBytes()];
+    if (size > needed && size < Infinity) fs.ftruncateSync(this.#open(), needed);
+  }
+
+  /** Call after closing the database. */
+  close(): void {
+    if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
+    this.#descriptor = null;
+  }
+
+  #extend(size: number, needed: number): void {
+    const zeros = new Uint8Array(PAGE_BYTES);
+    for (let at = size; at < needed;) {
+      at += at === LOCK_PAGE_AT ? PAGE_BYTES : fs.writeSync(this.#open(), zeros, 0, PAGE_BYTES - at % PAGE_BYTES, at);
+    }
+  }
+
+  #open(): number {
+    return this.#descriptor ??= withSpareFiles(() => fs.openSync(this.#path, "r+"));
+  }
+
+  /** A deleted file gets no checkpoint, so it counts as large enough. */
+  #fileBytes(): number {
+    if (this.#descriptor !== null) return fs.fstatSync(this.#descriptor).size; // The path may name another file by now.
+    return fs.statSync(this.#path, { throwIfNoEntry: false })?.size ?? Infinity;
+  }
+
+  #databaseBytes(): number {
+    const pragma = (name: string): number => Number(this.#database.prepare(`PRAGMA ${name}`).get()?.[name]);
+    return pragma("page_count") * pragma("page_size");
+  }
+}
