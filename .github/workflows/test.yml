@@ -12,10 +12,13 @@ on:
 permissions:
   contents: read
 
-# A new push to a pull request cancels its earlier run. Each push to main must finish, because it selects its own mutants.
+# A new push to a pull request cancels its earlier run. Each push to main gets its own result.
 concurrency:
   group: test-${{ github.event.pull_request.number || github.run_id }}
   cancel-in-progress: true
+
+env:
+  IS_CHANGE: ${{ github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch') }}
 
 jobs:
   quick:
@@ -92,7 +95,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "steps=$(bash .ci/run --jobs)" >>"$GITHUB_OUTPUT"
+        run: echo "steps=$(bash .ci/run --jobs ${{ env.IS_CHANGE != 'true' && '--all' || '' }})" >>"$GITHUB_OUTPUT"
 
   ci:
     name: ${{ matrix.step }}
@@ -103,8 +106,6 @@ jobs:
         step: ${{ fromJSON(needs.list.outputs.steps) }}
     runs-on: ubuntu-latest
     timeout-minutes: 120
-    env:
-      IS_CHANGE: ${{ github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch') }}
     # .ci/run installs Debian packages, and some tests create network namespaces and mounts.
     container:
       image: node:20-bookworm
@@ -112,7 +113,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests run earlier releases, and the mutants are selected by a diff
+          fetch-depth: 0 # tests run earlier releases
           persist-credentials: false
       - if: startsWith(matrix.step, 'long') # it vets the adapters for `fuzz`
         uses: actions/setup-go@v6
@@ -131,5 +132,3 @@ jobs:
           bash .ci/run ${{ matrix.step }}
           ${{ env.IS_CHANGE != 'true' && '--all' || '' }}
           ${{ github.event_name == 'schedule' && '--seed=new' || '' }}
-        env:
-          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

@@ -32,6 +32,7 @@ import "../mutation/mutate_test.ts";
 import "../soak/growth_test.ts";
 import "../std/strictness_test.ts";
 import "../structure/assertions_test.ts";
+import "../structure/ci_test.ts";
 import "../structure/logged_failures_test.ts";
 import "../structure/package_test.ts";
 import "../structure/parts_test.ts";
