@@ -34,6 +34,7 @@ import "../runtime/http/node_problem_test.ts";
 import "../runtime/http/token_file_test.ts";
 import "../runtime/http/token_test.ts";
 import "../runtime/input/data_folder_test.ts";
+import "../runtime/input/no_space_test.ts";
 import "../runtime/input/reader_test.ts";
 import "../runtime/input/text_file_test.ts";
 import "../runtime/logging/loggers_test.ts";

@@ -29,7 +29,7 @@ import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
 import { PairReader } from "./sqlite/pair_reader.ts";
-import { isDiskFull, storeError } from "./sqlite/row_checksum.ts";
+import { storeError } from "./sqlite/row_checksum.ts";
 import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
@@ -87,7 +87,7 @@ export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<S
     return E.right(new OpenSqliteStore(options, share, worker, opened));
   } catch (error) {
     worker.terminate();
-    const message = isDiskFull(error, folder) ? "the disk is full." : storeError(error).message;
+    const { message } = storeError(error, folder);
     return E.left(
       new StoreFailure(message.startsWith("Cannot open") ? message : `Cannot open the store in ${folder}: ${message}`),
     );

@@ -74,5 +74,16 @@ export class DiskError extends Problem {
 }
 recognizeAcrossCopies(DiskError, "DiskError");
 
-/** The system reports this like a lack of space, although `df` shows free bytes. */
-export const NO_INODES = "the disk is full: it has no free inodes";
+/** A `DiskError` of the kind "Full" that can say what has run out. */
+export class NoSpaceError extends DiskError {
+  readonly #description: string;
+
+  constructor(path: string, description: string) {
+    super("Full", path, `${description} (${path})`);
+    this.#description = description;
+  }
+
+  get description(): string {
+    return this.#description;
+  }
+}

@@ -5,8 +5,9 @@ import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "../input/file_error.ts";
+import { NO_SPACE, spaceLimitOf } from "../input/no_space.ts";
 import { isInstance } from "../realm.ts";
-import { type Disk, DiskError, type DiskFile, NO_INODES } from "./disk.ts";
+import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
 import { IS_UNLINKED, namesOf } from "./unlinked.ts";
@@ -213,14 +214,17 @@ function attempt<A>(path: string, operation: (path: string) => A): A {
   }
 }
 
-function diskError(path: string, error: unknown): DiskError {
-  const cause = codeOf(error) === "ENOSPC" && lacksInodes(dirname(path)) ? NO_INODES : describeFileError(error);
-  return new DiskError(kindOf(codeOf(error)), path, `${cause} (${path})`);
-}
+/** The system reports this like a lack of space, although `df` shows free bytes. */
+const NO_INODES = "the disk is full: it has no free inodes";
 
-function kindOf(code: unknown): DiskError["kind"] {
-  if (code === "ENOENT") return "NotFound";
-  return code === "ENOSPC" || code === "EDQUOT" ? "Full" : "Failed";
+/** Converts an error of the file system at `path`. */
+export function diskError(path: string, error: unknown): DiskError {
+  const limit = spaceLimitOf(error);
+  if (limit === null) {
+    const kind = codeOf(error) === "ENOENT" ? "NotFound" : "Failed";
+    return new DiskError(kind, path, `${describeFileError(error)} (${path})`);
+  }
+  return new NoSpaceError(path, limit === "volume" && lacksInodes(dirname(path)) ? NO_INODES : NO_SPACE[limit]);
 }
 
 function codeOf(error: unknown): unknown {

@@ -1,13 +1,12 @@
 // Describes file system errors for users.
 import { reasonOf } from "../problem.ts";
 import { isInstance } from "../realm.ts";
+import { NO_SPACE, spaceLimitOf } from "./no_space.ts";
 
 const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
   ["EACCES", "permission denied"],
   ["EPERM", "permission denied"],
   ["EROFS", "the file system is read-only"],
-  ["ENOSPC", "the disk is full"],
-  ["EDQUOT", "the disk quota is exceeded"],
   ["EEXIST", "a file or a dangling symlink already has this name"],
   ["ENOTDIR", "part of the path is a file, not a directory"],
   ["EISDIR", "it is a directory, not a file"],
@@ -18,6 +17,8 @@ const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
 
 /** Describes a file system error by its code, falling back to its message. */
 export function describeFileError(error: unknown): string {
+  const limit = spaceLimitOf(error);
+  if (limit !== null) return NO_SPACE[limit];
   const code = isInstance(error, Error) && "code" in error ? error.code : undefined;
   return DESCRIPTIONS_BY_CODE.get(code) ?? reasonOf(error);
 }

@@ -10,6 +10,7 @@ import fs from "node:fs";
 import process from "node:process";
 import { noteExpiryMs } from "../../../core/leadership/holder.ts";
 import type { Clock } from "../clock/clock.ts";
+import { spaceLimitOf } from "../input/no_space.ts";
 import { inspect, type KernelLock, usesFallbackLock } from "./lock_file.ts";
 import { mayRead } from "./permissions.ts";
 
@@ -43,7 +44,7 @@ export class HolderNote {
       fs.writeFileSync(this.#path, note, { flag: "wx", mode: 0o600 });
     } catch (error) {
       // On a full disk, the storage may still run on the space that it has reserved.
-      if (["ENOSPC", "EDQUOT"].includes(Object(error).code)) return true;
+      if (spaceLimitOf(error) !== null) return true;
       if (Object(error).code === "EEXIST") return false;
       throw error;
     }

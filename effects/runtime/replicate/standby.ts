@@ -4,7 +4,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, wait } from "../clock/clock.ts";
 import { DiskError } from "../disk/disk.ts";
-import { describeFileError } from "../input/file_error.ts";
+import { diskError } from "../disk/system_disk.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { HolderNote } from "../platform/holder_note.ts";
@@ -216,10 +216,7 @@ class Standby {
 }
 
 function asDiskError(error: unknown, path: string): DiskError {
-  if (error instanceof DiskError) return error;
-  const { code } = Object(error);
-  const kind = code === "ENOENT" ? "NotFound" : code === "ENOSPC" || code === "EDQUOT" ? "Full" : "Failed";
-  return new DiskError(kind, path, `${describeFileError(error)} (${path})`);
+  return error instanceof DiskError ? error : diskError(path, error);
 }
 
 const CANNOT_CHECK =

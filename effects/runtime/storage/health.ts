@@ -1,5 +1,5 @@
 // Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
-import { DiskError, NO_INODES } from "../disk/disk.ts";
+import { DiskError, NoSpaceError } from "../disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 
 /** The failure state shared by all parts of one storage. */
@@ -56,7 +56,7 @@ export function storageError(error: unknown): StorageError {
   if (!(error instanceof DiskError)) return { type: "Failed", path: "", message: `Storage failed: ${error}` };
   const { kind, path, message } = error;
   if (kind === "Full") {
-    const cause = message.startsWith(NO_INODES) ? NO_INODES : "the disk is full";
+    const cause = error instanceof NoSpaceError ? error.description : "the disk is full";
     return { type: "DiskFull", path, message: `Cannot write: ${cause} (${path}).` };
   }
   return { type: "Failed", path, message: `Cannot use the disk: ${message}.` };

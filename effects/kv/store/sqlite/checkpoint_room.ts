@@ -6,8 +6,8 @@ import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
+import { spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
-import { isDiskFull } from "./row_checksum.ts";
 import { PAGE_BYTES } from "./schema.ts";
 
 /** SQLite never writes this page, and on Windows its locks there forbid it. */
@@ -49,7 +49,7 @@ export class CheckpointRoom {
     try {
       this.#extend(this.#fileBytes(), this.#databaseBytes());
     } catch (error) {
-      if (!isDiskFull(error, dirname(this.#path))) throw error; // Another program has taken it.
+      if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error; // Another program has taken it.
     }
   }
 

@@ -4,7 +4,7 @@
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { volumeSpace } from "../../../runtime/disk/volume.ts";
+import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { isInstance } from "../../../runtime/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
@@ -49,20 +49,18 @@ export function corruptTable(table: number, problem = "a row fails its checksum"
 
 const CORRUPTION = /malformed|no such column|not a database|unsupported file format|too large to be represented/;
 
-/** Classifies an error from SQLite. It matches the message because not every runtime exposes the error code. */
-export function storeError(error: unknown): StateCorruption | StoreFailure {
+/**
+ * Classifies an error from SQLite, or from a file in `directory`. It matches the message because not every runtime
+ * exposes the error code.
+ */
+export function storeError(error: unknown, directory?: string): StateCorruption | StoreFailure {
   if (error instanceof StateCorruption || error instanceof StoreFailure) return error;
+  const limit = spaceLimitOf(error, { directory });
+  if (limit !== null) return new StoreFailure(`Cannot write to the database: ${NO_SPACE[limit]}.`);
   const message = reasonOf(error);
   return CORRUPTION.test(message)
     ? new StateCorruption(`The database is corrupt: ${message}.`)
     : new StoreFailure(message);
-}
-
-/** Whether a write to `folder` failed for lack of space. If its shared memory cannot grow, SQLite reports an I/O error. */
-export function isDiskFull(error: unknown, folder: string): boolean {
-  const message = reasonOf(error);
-  return /disk is full|No space left/i.test(message) ||
-    (message.includes("disk I/O error") && (volumeSpace(folder)?.freeBytes ?? Infinity) < 1 << 16);
 }
 
 function highBits(table: number, keyCrc: number, length: number): number {

@@ -11,6 +11,7 @@ import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../runtime/bytes.ts";
 import { describeFileError } from "../../../runtime/input/file_error.ts";
+import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { type Restored, StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
@@ -53,6 +54,10 @@ class DatabaseWorker {
   #staged: Bytes[] = [];
   #loader: SnapshotLoader | null = null;
   readonly #snapshots = new Map<number, PinnedSnapshot | SpooledSnapshot>();
+
+  get folder(): string {
+    return this.#folder;
+  }
 
   serve(request: WorkerRequest): ResultOf<WorkerRequest["type"]> {
     switch (request.type) {
@@ -113,8 +118,9 @@ class DatabaseWorker {
       return this.#writer.hasChecksums ? opened : this.#convert(opened);
     } catch (error) {
       if (!request.quarantine || !(storeError(error) instanceof StateCorruption)) {
+        const limit = spaceLimitOf(error, { directory: this.#folder });
         this.#close(); // Terminating the worker would release the lock only much later.
-        throw error;
+        throw limit === null ? error : new StoreFailure(`${NO_SPACE[limit]}.`);
       }
       this.#abandonLoad();
       this.#closeDatabase();
@@ -241,7 +247,7 @@ function attempt(server: DatabaseWorker, request: WorkerRequest): WorkerReply {
   try {
     return { type: "Done", result: server.serve(request) };
   } catch (thrown) {
-    const error = storeError(thrown);
+    const error = storeError(thrown, server.folder);
     return { type: error instanceof StateCorruption ? "Corrupt" : "Failed", message: error.message };
   }
 }
@@ -266,14 +272,17 @@ function lockFolder(folder: string): DatabaseSync {
     return lock;
   } catch (error) {
     lock.close();
-    throw refused(causeOf(reasonOf(error)));
+    throw refused(causeOf(error, folder));
   }
 }
 
 /** Explains a SQLite error. It matches the message because not every runtime exposes the error code. */
-function causeOf(message: string): string {
+function causeOf(error: unknown, directory: string): string {
+  const limit = spaceLimitOf(error, { directory });
+  if (limit !== null) return NO_SPACE[limit];
+  const message = reasonOf(error);
   if (message.includes("is locked")) return "it is open already. Stop the node or the command that uses it";
-  return message.includes("is full") ? "the disk is full" : message;
+  return message;
 }
 
 /** Holds a read transaction, which in WAL mode does not see later commits. */

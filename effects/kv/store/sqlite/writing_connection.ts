@@ -9,13 +9,13 @@ import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
+import { spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { StoreFailure } from "../store.ts";
 import { CheckpointRoom } from "./checkpoint_room.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
 import { type PendingRow, readPending, removePending, storePending } from "./pending_rows.ts";
-import { isDiskFull } from "./row_checksum.ts";
 import {
   BUSY_TIMEOUT_MS,
   checkSchema,
@@ -68,7 +68,7 @@ export class WritingConnection {
       if (isFull && wal.isCheckpointed) this.#room.trim();
       this.truncateWal();
       for (this.#pending = readPending(this.#database); this.#pending !== null; this.truncateWal()) {
-        if (!this.writePending()) throw new StoreFailure("Cannot complete the last write: the disk is full.");
+        if (!this.writePending()) throw new StoreFailure("the disk is full.");
         this.sync(true);
       }
     } catch (error) {
@@ -201,7 +201,7 @@ export class WritingConnection {
       this.#wal.changed();
       return true;
     } catch (error) {
-      if (!isDiskFull(error, dirname(this.#path))) throw error;
+      if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error;
       try {
         this.#database.exec("ROLLBACK");
       } catch {
@@ -224,7 +224,7 @@ export class WritingConnection {
       // SQLite fsyncs the database only after a checkpoint that covers the whole WAL.
       if (row?.busy === 0 && row.log === row.checkpointed) this.#wal.endCheckpoint(this.#applied);
     } catch (error) {
-      if (!isDiskFull(error, dirname(this.#path))) throw error; // The WAL keeps the pages for the next attempt.
+      if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error; // The WAL keeps the pages for the next attempt.
     }
     this.#database.exec(`PRAGMA journal_size_limit = ${Math.min(MAX_IDLE_WAL_BYTES, this.#scratchBytes())}`);
   }
