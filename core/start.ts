@@ -52,6 +52,9 @@ export type StartError =
 /**
  * Creates a follower from stored state. The outbox applies any committed entries that are not yet applied.
  *
+ * It does not validate `settings.options`, so create them with `options()` instead of spreading `DEFAULT_OPTIONS`. With
+ * `electionTick: NaN`, for example, a node would start but never campaign.
+ *
  * @category Reducer
  */
 export function start(settings: Settings, durable: Durable): Either<StartError, Step> {
@@ -64,7 +67,10 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
     const entry = log.at(index);
     if (entry === undefined || entry.index !== index) return E.left({ type: "LogHasGap", index });
   }
-  if (E.isLeft(configuration)) return E.left({ type: "InvalidConfiguration", error: configuration.left });
+  if (E.isLeft(configuration)) {
+    const error = listsIdZero(durable.configuration) ? "InvalidId" : configuration.left;
+    return E.left({ type: "InvalidConfiguration", error });
+  }
   const [first, last] = [log.snapshot.index, log.lastIndex];
   const stored = O.isSome(hardState) ? hardState.value : { term: 0, vote: O.none, commit: first };
   // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
@@ -98,6 +104,11 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
   };
   const apply: Effect = { type: "Apply", entries: log.slice(applied + 1, commit) };
   return E.right([node, applied < commit ? [apply] : NO_EFFECTS]);
+}
+
+/** A configuration is rebuilt from changes, which skip ID 0, so their error would name only a consequence. */
+function listsIdZero({ learners, learnersNext, voters, votersOutgoing }: ConfigurationIds): boolean {
+  return [voters, votersOutgoing, learners, learnersNext].some((ids) => ids.includes(0));
 }
 
 /**

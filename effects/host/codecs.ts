@@ -7,6 +7,7 @@ import type { Message, PeerMessage } from "../../core/message.ts";
 import type * as core from "../../core/outbox.ts";
 import { LOG_DIALECT, sizedEntry, sizedProposal } from "../replay/message_log/native/dialect.ts";
 import { persistFields } from "../replay/message_log/native/effect.ts";
+import { withFieldPaths } from "../replay/recording/json_errors.ts";
 import { type MessageCodecs, messageCodecs } from "../replay/recording/json_message.ts";
 import { completeStruct, required } from "../replay/recording/json_struct.ts";
 import { mapCodec } from "../replay/recording/json_values.ts";
@@ -38,13 +39,13 @@ const CODECS: MessageCodecs = messageCodecs({
  * ```
  */
 export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
-  return mapCodec<Message, PeerMessage>(
+  return withFieldPaths(mapCodec<Message, PeerMessage>(
     `a peer message for node ${id}`,
     CODECS.message,
     (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkMessage(value, id)),
     (message) => checkMessage(message, id),
     (message) => message,
-  );
+  ));
 }
 
 function checkMessage(message: Message, id: NodeId): E.Either<string, PeerMessage> {
@@ -74,7 +75,7 @@ export type Persist = core.Persist;
  * The codec of a `Persist`, for storing it whole: append `JSON.stringify(Persist.encode(effect))` to a file as one line.
  * Decoding fails if a field is missing.
  */
-export const Persist: t.Type<Persist, unknown> = completeStruct<Persist>("a Persist", {
+export const Persist: t.Type<Persist, unknown> = withFieldPaths(completeStruct<Persist>("a Persist", {
   type: required(t.literal("Persist")),
   ...persistFields(completeStruct, CODECS),
-});
+}));

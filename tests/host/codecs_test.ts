@@ -3,9 +3,10 @@ import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
-import type { PeerMessage } from "../../core/mod.ts";
+import { PathReporter } from "io-ts/lib/PathReporter.js";
+import { bootstrap, DEFAULT_OPTIONS, type PeerMessage } from "../../core/mod.ts";
 import { peerMessageFor, Persist } from "../../effects/host/mod.ts";
-import { Effect, Message } from "../../effects/replay/message_log/mod.ts";
+import { Effect, Message, Node } from "../../effects/replay/message_log/mod.ts";
 import { describeErrors } from "../../effects/replay/recording/json_errors.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../effects/runtime/wire/message_table.ts";
 import { EFFECTS, MESSAGES } from "../runtime/wire/samples.ts";
@@ -99,5 +100,30 @@ describe("Persist", () => {
     assertEquals(right(Persist.decode(json)), right(Effect.decode(json)));
     for (const less of withoutOneField(json)) whyRefused(Persist, less);
     whyRefused(Persist, sent(Effect.encode(EFFECTS.Apply)));
+  });
+});
+
+describe("io-ts's PathReporter", () => {
+  it("names each invalid field of a public codec, and only once", () => {
+    const node = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]));
+    const samples: readonly (readonly [t.Mixed, unknown])[] = [
+      ...PEER_MESSAGES.map((message) => [peerMessageFor(message.to), Message.encode(message)] as const),
+      ...Object.values(MESSAGES).map((message) => [Message, Message.encode(message)] as const),
+      ...Object.values(EFFECTS).map((effect) => [Effect, Effect.encode(effect)] as const),
+      [Persist, Persist.encode(EFFECTS.Persist)],
+      [Node, Node.encode(node)],
+    ];
+    for (const [codec, json] of samples) {
+      for (const field of Object.keys(sent(json)).filter((field) => field !== "type" && field !== "role")) {
+        for (const value of [undefined, -1]) {
+          const decoded = codec.decode({ ...sent(json), [field]: value });
+          if (E.isRight(decoded)) continue;
+          for (const line of PathReporter.report(decoded)) {
+            assert(line.startsWith(`"${field}" is invalid`) || line.includes(`/${field}: `), `${field}: ${line}`);
+            assert(line.split("is invalid").length <= 2, line);
+          }
+        }
+      }
+    }
   });
 });

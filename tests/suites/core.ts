@@ -42,6 +42,7 @@ import "../core/properties/peer_messages_test.ts";
 import "../core/properties/progress_test.ts";
 import "../core/quorum_test.ts";
 import "../core/scripts_test.ts";
+import "../core/start_test.ts";
 import "../core/succession_test.ts";
 import "../core/term_test.ts";
 import "../core/timeout_test.ts";

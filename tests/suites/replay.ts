@@ -41,6 +41,7 @@ import "../replay/message_log/groups_test.ts";
 import "../replay/message_log/guesses_test.ts";
 import "../replay/message_log/handwritten_test.ts";
 import "../replay/message_log/packed_events_test.ts";
+import "../replay/message_log/paper_terms_test.ts";
 import "../replay/message_log/record_test.ts";
 import "../replay/message_log/statements_test.ts";
 import "../replay/message_log/translate_test.ts";

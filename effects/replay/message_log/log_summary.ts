@@ -2,6 +2,7 @@
 // first lines. Memory use is bounded.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
@@ -164,17 +165,33 @@ export class LogSummary {
 
 function foldLine(steps: readonly LogStep[]): FoldedLine {
   const [{ before, line, message }, { after }] = [steps[0], steps[steps.length - 1]];
-  const why = message.type === "RequestVote" ? describeNoVote(before, message) : null;
   const sent = new Set<string>();
   for (const { outbox } of steps) {
     forEachSent(outbox, (one) => {
-      if (isFromPeer(one) && one.to !== before.id) sent.add(addressed(one) + (why === null ? "" : `: ${why}`));
+      if (!isFromPeer(one) || one.to === before.id) return;
+      const why = whyRefused(before, message, one);
+      sent.add(why === null ? addressed(one) : `${addressed(one)}: ${why}`);
     });
   }
   const changes = Object.entries(STATE_FIELDS).flatMap(([name, of]) =>
     of(before) === of(after) ? [] : [`${name} ${of(before)} → ${of(after)}`]
   );
   return { line, node: before.id, input: message.type, sent: [...sent], changes };
+}
+
+/** Why `response` refuses `request`. Null if it is not a refusal. */
+function whyRefused(before: Node, request: Message, response: PeerMessage): string | null {
+  if (request.type === "RequestVote" || request.type === "RequestPreVote") {
+    return "granted" in response && !response.granted ? describeNoVote(before, request) : null;
+  }
+  if (response.type !== "AppendResponse" || !("from" in request)) return null;
+  if (request.term > 0 && request.term < before.term) return `it is already in term ${before.term}`;
+  if (request.type !== "Append" || O.isNone(response.hint)) return null;
+  const { log } = before;
+  const { index, term } = request.prev;
+  return index > log.lastIndex
+    ? `prevLogIndex is ${index}, but its log ends at index ${log.lastIndex}`
+    : `prevLogTerm is ${term}, but its entry ${index} has term ${log.termAt(index)}`;
 }
 
 /** Why a message without effects was ignored. Null if it was used, or is routine like a vote after the election is won. */

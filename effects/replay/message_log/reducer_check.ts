@@ -7,6 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { capital } from "../../runtime/words.ts";
 import { type Check, type HostView, Violation } from "../checks/check.ts";
 import { queuesEnd } from "../checks/invariants/bounds.ts";
 import { CommittedEntries } from "../checks/invariants/committed.ts";
@@ -24,6 +25,7 @@ import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
 import { entryOf } from "../common/entry_of.ts";
 import type { LogStep } from "./log_fold.ts";
+import { explainDifference } from "./message_difference.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
 const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
@@ -193,10 +195,10 @@ export class ReducerCheck {
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
         report(unsentMessageViolation(logged, line, sent?.line));
       } else if (!this.#hasNoted) {
+        const difference = explainDifference(logged, sent?.message, sender);
         note(
-          `Line ${line} is the first to differ from the reducer: ${
-            sends.describe(logged, sender)
-          }. The log may omit inputs of that node.`,
+          `Line ${line} is the first to differ from the reducer: ${sends.describe(logged, sender)}. ` +
+            `${difference === null ? "" : `${capital(difference)}. `}The log may omit inputs of that node.`,
         );
       }
       this.#hasNoted = true;

@@ -6,6 +6,7 @@ import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../../runtime/w
 import { Enumeration } from "../../../runtime/wire/enumeration.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "../../../runtime/wire/names.ts";
 import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../../runtime/wire/reasons.ts";
+import { withFieldPaths } from "../../recording/json_errors.ts";
 import type { MessageCodecs } from "../../recording/json_message.ts";
 import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } from "../../recording/json_values.ts";
 import { LOG_CODECS } from "./dialect.ts";
@@ -24,7 +25,7 @@ type Variants<A extends Tagged<string>> = {
 const { entries, snapshot } = LOG_CODECS;
 
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
-export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
+export const Effect: t.Type<Effect, unknown> = withFieldPaths(unionCodec("an effect", {
   Persist: persistFields(struct, { ...LOG_CODECS, message: Message }),
   Send: { message: required(restrictedMessageCodec<core.Send["message"]>(Message, (message) => "from" in message)) },
   Apply: { entries: required(entries) },
@@ -47,7 +48,7 @@ export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
   },
   Refused: { reason: required(reasonCodec(REFUSED_REASON)) },
   Fault: { reason: required(reasonCodec(FAULT_REASON)) },
-});
+}));
 
 /** The fields of a `Persist`, in the dialect that `object` and `codecs` belong to. */
 export function persistFields(object: typeof struct, codecs: MessageCodecs): Variants<Effect>["Persist"] {

@@ -8,9 +8,10 @@ import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../
 import { DEFAULT_OPTIONS, type Options, options as complete } from "../../../../core/options.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Version } from "../../../runtime/wire/version.ts";
-import { describeErrors } from "../../recording/json_errors.ts";
+import { deepestError, describeErrors, pathOf } from "../../recording/json_errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../recording/json_values.ts";
 import { isObject, optional, previewJson, required, struct } from "../../recording/json_struct.ts";
+import { paperNameOf } from "./shorthand.ts";
 
 /**
  * The version of the format that this program writes. 1.1 added the optional election rules, 1.3 the flags for fast
@@ -181,5 +182,13 @@ function parseDate(text: string): number {
 
 /** Decodes a line. A `Left` describes the error. */
 export function decodeLine<A>(codec: JsonCodec<A>, value: unknown): Either<string, A> {
-  return pipe(codec.decode(value), E.mapLeft(describeErrors));
+  return pipe(codec.decode(value), E.mapLeft(describeForWriter));
+}
+
+/** The codecs see a message after the paper's names were replaced, so their error may name a field that the line lacks. */
+function describeForWriter(errors: t.Errors): string {
+  const error = deepestError(errors);
+  const root = error.context[0]?.actual;
+  const paperName = isObject(root) && "from" in root ? paperNameOf(pathOf(error)) : undefined;
+  return describeErrors(errors) + (paperName === undefined ? "" : ` (the paper calls this field ${paperName})`);
 }

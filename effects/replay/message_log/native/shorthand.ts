@@ -21,6 +21,16 @@ const POSITION_FIELDS: ReadonlyMap<string, readonly [field: string, part: string
   ["lastLogTerm", ["last", "term"]],
 ]);
 
+/** The paper's names for the fields of a state. Figure 4 calls the role a server's state. */
+export const STATE_FIELD_NAMES: ReadonlyMap<string, string> = new Map([
+  ["currentTerm", "term"],
+  ["votedFor", "vote"],
+  ["commitIndex", "commit"],
+  ["lastApplied", "applied"],
+  ["leaderId", "lead"],
+  ["state", "role"],
+]);
+
 const ENTRY_FIELDS: ReadonlySet<string> = new Set(["index", "term", "type", "size"]);
 const ENTRY_TYPES: ReadonlySet<unknown> = new Set([undefined, "normal", "confChange", "confChangeV2", "empty"]);
 
@@ -31,7 +41,13 @@ const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
   ) => [type.toLowerCase(), type]),
 );
 
-/** Removes the quotes around the node ids of a line, and reads a type such as `REQUEST_VOTE` as `RequestVote`. */
+const TYPES: ReadonlySet<string> = new Set(MESSAGE_TYPES.names);
+
+/**
+ * Removes the quotes around the node ids of a line, reads a type such as `REQUEST_VOTE` as `RequestVote`, and expands
+ * states that are written as in the paper. The logs of other implementations have all of these too, so they must not
+ * decide which format a log has.
+ */
 export function withPlainSpelling(line: Json, isNested = false): Json {
   const plain = { ...line };
   const respell = (value: unknown): unknown =>
@@ -41,11 +57,41 @@ export function withPlainSpelling(line: Json, isNested = false): Json {
       ? Number(value)
       : value;
   for (const name in line) if (ID_FIELDS.includes(name) || name === "message") plain[name] = respell(line[name]);
-  if (Array.isArray(line.nodes)) plain.nodes = line.nodes.map(respell);
+  if (Array.isArray(line.nodes)) plain.nodes = line.nodes.map(respell).map(expandState);
+  if (!isNested && "state" in line) plain.state = expandState(line.state);
   if (typeof line.type === "string") {
     plain.type = TYPES_IN_LOWER_CASE.get(line.type.toLowerCase().replace(/[_-]/g, "")) ?? line.type;
   }
   return plain;
+}
+
+function expandState(state: unknown): unknown {
+  if (!isObject(state)) return state;
+  const expanded = Object.fromEntries(
+    Object.entries(state).map(([name, value]) => {
+      const field = STATE_FIELD_NAMES.get(name);
+      // If the state has both names, the codec reports the paper's.
+      return field === undefined || field in state ? [name, value] : [field, value];
+    }),
+  );
+  if (expanded.vote === -1) expanded.vote = null;
+  if (typeof expanded.role === "string" && expanded.role !== "preCandidate") {
+    expanded.role = expanded.role.toLowerCase();
+  }
+  if (expanded.role === "leader" || expanded.role === "candidate" || expanded.role === "preCandidate") {
+    expanded.own ??= NEW_IN_ROLE;
+  }
+  return expanded;
+}
+
+/** In place of a state's field `own`: the node has just taken its role. JSON cannot express this value. */
+export const NEW_IN_ROLE: unique symbol = Symbol("new in role");
+
+/** What the paper calls the field at `path` of a message, such as `prevLogIndex` for `prev.index`. */
+export function paperNameOf(path: string): string | undefined {
+  for (const [name, parts] of POSITION_FIELDS) if (parts.join(".") === path) return name;
+  // The paper's other names depend on the type of the message.
+  return ["leaderCommit", "voteGranted"].find((name) => FIELD_NAMES.get(name) === path);
 }
 
 /** Whether an unknown field can be ignored. One that may be a field of Raft under another name would change the meaning. */
@@ -60,6 +106,7 @@ export function expandShorthand(message: unknown): unknown {
     /(?:Args|Request|RPC)$/,
     "",
   );
+  if (!TYPES.has(type)) return message; // the error must quote the type as it was written
   const expanded: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
     const position = POSITION_FIELDS.get(name);
