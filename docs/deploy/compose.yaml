@@ -12,15 +12,21 @@ x-environment: &environment
   RAFTFOLD_ADMIN_TOKEN_FILE: /run/secrets/admin-token
   RAFTFOLD_CLIENT_TLS_CERT: /run/secrets/client-cert.pem
   RAFTFOLD_CLIENT_TLS_KEY: /run/secrets/client-key.pem
-  # Keep this equal to mem_limit. By default the heap gets half of it, which one script can fill.
+  # Keep the budget at two thirds of mem_limit, because one large request can take a node beyond its budget.
+  RAFTFOLD_MEMORY_MIB: "1024"
+  # Keep this equal to the budget. By default the heap gets half of mem_limit, which one script can fill.
   DENO_V8_FLAGS: --max-heap-size=1024
 
-x-node: &node
-  build: { context: ../.., dockerfile: docs/deploy/Dockerfile }
+# The whole directory, because a container keeps the old content of a single mounted file that is replaced by renaming.
+x-secrets: &secrets { type: bind, source: ../../secrets, target: /run/secrets, read_only: true }
+
+x-node: &node # The service `secrets` builds it for all, because parallel builds of one tag can conflict.
+  image: &image raftfold:0.10.0
+  pull_policy: never
   restart: unless-stopped
-  mem_limit: 1g
+  mem_limit: 1536m
   read_only: true
-  secrets: [token, ca.pem, cert.pem, key.pem, read-token, admin-token, client-cert.pem, client-key.pem]
+  depends_on: { secrets: { condition: service_completed_successfully } }
   healthcheck:
     test:
       - CMD
@@ -36,7 +42,7 @@ x-node: &node
 services:
   node1:
     <<: *node
-    volumes: ["data1:/data"]
+    volumes: ["data1:/data", *secrets]
     ports: ["127.0.0.1:6380:6380", "127.0.0.1:6480:6480"]
     environment:
       <<: *environment
@@ -47,7 +53,7 @@ services:
       RAFTFOLD_ADVERTISE_HTTP: 127.0.0.1:6480
   node2:
     <<: *node
-    volumes: ["data2:/data"]
+    volumes: ["data2:/data", *secrets]
     ports: ["127.0.0.1:6381:6381", "127.0.0.1:6481:6481"]
     environment:
       <<: *environment
@@ -58,7 +64,7 @@ services:
       RAFTFOLD_ADVERTISE_HTTP: 127.0.0.1:6481
   node3:
     <<: *node
-    volumes: ["data3:/data"]
+    volumes: ["data3:/data", *secrets]
     ports: ["127.0.0.1:6382:6382", "127.0.0.1:6482:6482"]
     environment:
       <<: *environment
@@ -67,15 +73,16 @@ services:
       RAFTFOLD_HTTP: 0.0.0.0:6482
       RAFTFOLD_ADVERTISE_RESP: 127.0.0.1:6382
       RAFTFOLD_ADVERTISE_HTTP: 127.0.0.1:6482
+  # Runs once, and lets the containers' group enter the directory of the secrets, which only its owner can at first.
+  secrets:
+    image: *image
+    pull_policy: never
+    build: { context: ../.., dockerfile: docs/deploy/Dockerfile }
+    user: root
+    network_mode: none
+    volumes: [{ type: bind, source: ../../secrets, target: /secrets }]
+    working_dir: /secrets
+    entrypoint: [sh, -ec, "if [ -d private ]; then chmod 700 private; fi; chgrp 1993 .; chmod g+x ."]
+    command: []
 
 volumes: { data1: {}, data2: {}, data3: {} }
-
-secrets:
-  token: { file: ../../secrets/token }
-  ca.pem: { file: ../../secrets/ca.pem }
-  cert.pem: { file: ../../secrets/cert.pem }
-  key.pem: { file: ../../secrets/key.pem }
-  read-token: { file: ../../secrets/read-token }
-  admin-token: { file: ../../secrets/admin-token }
-  client-cert.pem: { file: ../../secrets/client-cert.pem }
-  client-key.pem: { file: ../../secrets/client-key.pem }

@@ -59,7 +59,9 @@ spec:
             - { name: RAFTFOLD_HTTP, value: "0.0.0.0:8080" }
             - { name: RAFTFOLD_ADVERTISE, value: "$(POD_NAME).raftfold-peers:7001" }
             - { name: RAFTFOLD_DATA, value: /data }
-            # Keep this equal to the memory limit. By default the heap gets half of it, which one script can fill.
+            # Keep the budget at two thirds of the memory limit, because one large request can take a node beyond it.
+            - { name: RAFTFOLD_MEMORY_MIB, value: "1024" }
+            # Keep this equal to the budget. By default the heap gets half of the limit, which one script can fill.
             - { name: DENO_V8_FLAGS, value: "--max-heap-size=1024" }
             - { name: RAFTFOLD_TOKEN_FILE, value: /secrets/token }
             - { name: RAFTFOLD_TLS_CA, value: /secrets/ca.pem }
@@ -81,9 +83,11 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 6
           readinessProbe: { httpGet: { path: /ready, port: 8080, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 3 }
+          # New connections still arrive for a moment after a pod is deleted.
+          lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
-            limits: { memory: 1Gi }
+            requests: { cpu: 500m, memory: 1536Mi }
+            limits: { memory: 1536Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
