@@ -69,25 +69,27 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
 }
 
 // A type of its own, because a new field would break values of the type `Required<MemberOptions>`.
+// It joins each form of the options by intersection. A union with and without it could not be extended by an interface.
 /**
- * A further option of `startJob`, `runOnLeader` and `replicate`.
+ * A further option of `startJob`, `runOnLeader` and `replicate`, as a program passes it.
  *
  * @internal
  */
-export interface JobGraceOptions {
+export interface GivenJobGrace {
   /**
    * How long `close` waits for an aborted run to return, in milliseconds. Meanwhile this process keeps the job, and the
    * run can save its progress. Your process manager must wait longer before it kills the process. Default: 5,000.
+   *
+   * It must be a number. Any other value is taken for a program's own field of this name, and is logged and ignored.
    */
-  readonly jobGraceMs?: number;
+  // deno-lint-ignore no-explicit-any
+  readonly jobGraceMs?: any;
 }
 
-/**
- * `Options`, with or without `jobGraceMs`. The first alternative admits a program's own field of that name.
- *
- * @internal
- */
-export type WithJobGrace<Options> = Options | Options & JobGraceOptions;
+/** The same option after decoding. */
+export interface JobGraceOptions {
+  readonly jobGraceMs?: number;
+}
 
 const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
 

@@ -6,9 +6,9 @@ import { type Job, JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
 import {
   type DiscoveringMemberOptions,
+  type GivenJobGrace,
   invalidSetting,
   type MemberOptions,
-  type WithJobGrace,
 } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 
@@ -52,7 +52,7 @@ export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
  * @category Start here
  */
 export async function runOnLeader(
-  options: WithJobGrace<(MemberOptions | DiscoveringMemberOptions) & LeaseOptions>,
+  options: (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & GivenJobGrace,
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);

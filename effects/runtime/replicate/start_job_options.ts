@@ -13,20 +13,22 @@ import {
   defaultDirectory,
   type DiscoveringMemberOptions,
   entryOf,
+  type GivenJobGrace,
   invalidSetting,
   type MemberOptions,
-  type WithJobGrace,
 } from "./member_options.ts";
 import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_table.ts";
 
 /**
- * The options of `startJob`: either `local`, or those of `runOnLeader` except `storage`. Both take `jobGraceMs`. These defaults differ:
- * `electionMs` is 30,000, `heartbeatMs` is 1,000, `leaseEndsOnDisconnect` is true, and the data is in `.raftfold`.
+ * The options of `startJob`: either `local`, or those of `runOnLeader` except `storage`. Both take `jobGraceMs`.
+ * These defaults differ: `electionMs` is 30,000, `heartbeatMs` is 1,000, `leaseEndsOnDisconnect` is true, and the data is
+ * in `.raftfold`.
  *
  * @category Start here
  */
-export type StartJobOptions = WithJobGrace<
+export type StartJobOptions =
   | Pick<MemberOptions, "clock" | "closeOnSignal" | "electionMs" | "heartbeatMs" | "logger" | "monitor">
+    & GivenJobGrace
     & {
       /** The name of a job that the workers of one machine share: up to 100 letters, digits, `.`, `_` and `-`. */
       readonly local: string;
@@ -35,11 +37,10 @@ export type StartJobOptions = WithJobGrace<
       /** Leave it out. */
       readonly cluster?: undefined;
     }
-  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & LeaseOptions & {
+  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & LeaseOptions & GivenJobGrace & {
     /** Leave it out. */
     readonly local?: undefined;
-  }
->;
+  };
 
 /** The options of the holder's member. `dataDir` is absolute, because the program may change its directory. */
 export type JobSettings = (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & {
