@@ -27,6 +27,7 @@ import "../replay/findings/backlogs_test.ts";
 import "../replay/findings/moves_test.ts";
 import "../replay/findings/recovery_test.ts";
 import "../replay/foreign/figure2_test.ts";
+import "../replay/foreign/later_names_test.ts";
 import "../replay/foreign/libraries_test.ts";
 import "../replay/foreign/pasted_test.ts";
 import "../replay/fork/fork_test.ts";

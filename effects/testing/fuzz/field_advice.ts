@@ -1,7 +1,7 @@
 // Finds the fields of Figure 2 that a message has under unknown names, and writes the line of code that names them.
 import * as E from "fp-ts/lib/Either.js";
 import { normalizeName } from "../../replay/message_log/foreign/fields.ts";
-import { NAMES, type Names } from "../../replay/message_log/foreign/rpc_fields.ts";
+import { LATER_NAMES, NAMES, type Names } from "../../replay/message_log/foreign/rpc_fields.ts";
 import { isObject } from "../../replay/recording/json_struct.ts";
 
 export type Language = "go" | "javascript" | "python" | "rust" | "other";
@@ -16,7 +16,7 @@ interface Field {
   readonly word?: RegExp;
 }
 
-const TERM: Field = { name: "term", known: [NAMES.term], type: "number", word: /term|epoch/i };
+const TERM: Field = { name: "term", known: [NAMES.term, LATER_NAMES.term], type: "number", word: /term|epoch/i };
 const ENTRY_TERM: Field = { ...TERM, known: [NAMES.entryTerm] };
 
 function position(index: string, indexNames: Names, term: string, termNames: Names): readonly Field[] {
@@ -27,7 +27,11 @@ function position(index: string, indexNames: Names, term: string, termNames: Nam
 }
 
 const FIELDS = {
-  response: [TERM, { name: "success", known: [NAMES.success, NAMES.granted, NAMES.consent], type: "boolean" }],
+  response: [TERM, {
+    name: "success",
+    known: [NAMES.success, NAMES.granted, NAMES.consent, LATER_NAMES.consent],
+    type: "boolean",
+  }],
   vote: [TERM, ...position("lastLogIndex", NAMES.lastIndex, "lastLogTerm", NAMES.lastTerm)],
   snapshot: [TERM, ...position("lastIncludedIndex", NAMES.snapshotIndex, "lastIncludedTerm", NAMES.snapshotTerm)],
   append: [

@@ -14,10 +14,12 @@ import type { Append, Header } from "../../../../core/message.ts";
 import { isInstance } from "../../../runtime/realm.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { GAPS } from "../gaps.ts";
+import { NodeNames } from "../log_event.ts";
 import { cached } from "../../common/cached.ts";
 import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
+import { laterVerdictOf, withFlatSnapshot, withLaterTerm } from "./later_names.ts";
 import type { LoggedRpc, RpcForm, RpcRequest, RpcResponse } from "../logged_rpc.ts";
-import { canonical, isNull, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
+import { canonical, isNull, LATER_NAMES, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 
 /** A line with one of these words may be an RPC in any form. The test keeps unrelated lines cheap. */
@@ -53,6 +55,8 @@ interface Part {
   readonly fields: Fields;
   readonly envelopes: readonly Fields[];
   readonly start: number;
+  /** Whether the struct is a part only with the names in `LATER_NAMES`. */
+  readonly needsLaterNames?: boolean;
 }
 
 interface Route {
@@ -72,8 +76,7 @@ type IdOf = (name: string) => NodeId;
 export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, termOffset: number): LoggedRpc | null {
   if (structs.length === 0 || structs.some(({ fields }) => isOtherCall(fields))) return null;
   const prefix = text.slice(Math.max(0, structs[0].start - 500), structs[0].start).replace(TIMESTAMP, "");
-  const parts: Part[] = [];
-  structs.forEach(({ fields, start }, i) => parts.push(...findParts(fields, [], start, i === 0 ? prefix : "")));
+  const parts = partsOf(structs, prefix);
   const [request, second] = parts.filter(({ kind }) => kind !== "response");
   if (second !== undefined || parts.length > (request === undefined ? 1 : 2)) throw MALFORMED;
   const first = request ?? parts[0];
@@ -155,19 +158,64 @@ function isOtherCall(envelope: Fields): boolean {
   return request instanceof Map && pick(envelope, NAMES.response) !== undefined && !hasRaftField(request);
 }
 
+/** The parts on a line. One that needs later names yields to one that does not, and must say where it goes. */
+function partsOf(structs: readonly Struct[], prefix: string): readonly Part[] {
+  const parts: Part[] = [];
+  structs.forEach(({ fields, start }, i) => parts.push(...findParts(fields, [], start, i === 0 ? prefix : "")));
+  if (!parts.some(({ needsLaterNames }) => needsLaterNames)) return parts;
+  const usual = parts.filter(({ needsLaterNames }) => !needsLaterNames);
+  const needed = parts.filter((part) => !part.needsLaterNames || !usual.some((other) => haveSameRole(part, other)));
+  // Otherwise the line is debug output, such as a node's state with `myTerm`.
+  const first = needed.find(({ kind }) => kind !== "response") ?? needed[0];
+  return first.needsLaterNames && !hasRoute(first, prefix, structs.length === 1) ? usual : needed;
+}
+
+function haveSameRole(a: Part, b: Part): boolean {
+  return (a.kind === "response") === (b.kind === "response");
+}
+
 function findParts(raw: Fields, outer: readonly Fields[], start: number, label: string): readonly Part[] {
-  const fields = withFlatPositions(withFlatArguments(withFlatSnapshot(raw, () => typeName([...outer, raw], label))));
+  const fields = withFlatPositions(withFlatArguments(raw));
   const envelopes = [...outer, fields];
   const kind = kindOf(fields, () => typeName(envelopes, label));
   if (kind !== null) return [{ kind, fields, envelopes, start }];
-  if (outer.length === MAX_ENVELOPES) return [];
   // In an append whose other fields are unknown, an entry that has only a term would pass for a heartbeat.
-  const entries = pick(fields, NAMES.term) && pick(fields, NAMES.entries)?.[0];
+  const entries = pick(withLaterTerm(fields), NAMES.term) && pick(fields, NAMES.entries)?.[0];
   const parts: Part[] = [];
   fields.forEach(([value], name) => {
-    if (value instanceof Map && value !== entries) parts.push(...findParts(value, envelopes, start, name));
+    if (value instanceof Map && value !== entries && outer.length < MAX_ENVELOPES) {
+      parts.push(...findParts(value, envelopes, start, name));
+    }
   });
-  return parts;
+  const later = laterPart(fields, outer, start, label);
+  if (later === null) return parts;
+  // A struct with a message inside is an envelope, unless the inner struct is a detail such as `conflict: {term}`.
+  return parts.every((part) => isVague(part) && !isVague(later) && haveSameRole(part, later)) ? [later] : parts;
+}
+
+/** Reads a struct that is no part under the usual names. */
+function laterPart(usual: Fields, outer: readonly Fields[], start: number, label: string): Part | null {
+  if (Object.values(LATER_NAMES).every((names) => pick(usual, names) === undefined)) return null;
+  const name = typeName([...outer, usual], label);
+  const renamed = withFlatPositions(withFlatArguments(withLaterTerm(usual)));
+  // A dump of a node's state has a field `snapshot` too.
+  const fields = /snap/i.test(name) && !RESPONSE_NAME.test(name) ? withFlatSnapshot(renamed) : renamed;
+  const isResponse = pick(fields, NAMES.term) !== undefined && laterVerdictOf(fields) !== null &&
+    !(pick(fields, NAMES.request)?.[0] instanceof Map) && !fields.has("votedfor");
+  const kind = kindOf(fields, () => name) ?? (isResponse ? "response" : null);
+  if (kind === null) return null;
+  const part = { kind, fields, envelopes: [...outer, fields], start, needsLaterNames: true };
+  // Inside a struct that has the message's term, `state: {myTerm}` is a remark.
+  return isVague(part) && outer.some((one) => pick(one, NAMES.term) !== undefined) ? null : part;
+}
+
+/** Whether only the name of its type can show that a part is a message. */
+function isVague({ fields, kind }: Part): boolean {
+  if (kind !== "response") return kind === "heartbeat";
+  return [NAMES.granted, NAMES.success, NAMES.reject, NAMES.match].every((names) =>
+    pick(fields, names) === undefined
+  ) &&
+    verdictOf(fields) === null && laterVerdictOf(fields) === null;
 }
 
 /** Reads `{from, to, term, args: {…}}`, in which only the envelope has the term, as one struct. */
@@ -189,18 +237,6 @@ function withFlatPositions(fields: Fields): Fields {
     return new Map([...others, [`${side}index`, [...index]], [`${side}term`, term]]);
   }
   return fields;
-}
-
-/** Reads `snapshot: {index, term}` as the last included entry. A dump of a node's state has such a field too. */
-function withFlatSnapshot(fields: Fields, name: () => string): Fields {
-  const snapshot = pick(fields, NAMES.snapshot)?.[0];
-  if (!(snapshot instanceof Map) || !/snap/i.test(name()) || RESPONSE_NAME.test(name())) return fields;
-  const metadata = pick(snapshot, NAMES.metadata)?.[0];
-  const last = metadata instanceof Map ? metadata : snapshot;
-  const index = pick(last, NAMES.snapshotIndex) ?? pick(last, NAMES.lastIndex) ?? pick(last, NAMES.entryIndex);
-  const term = pick(last, NAMES.snapshotTerm) ?? pick(last, NAMES.lastTerm) ?? last.get("term");
-  if (index === undefined || term === undefined) return fields;
-  return new Map([["snapshotindex", [...index]], ["snapshotterm", [...term]], ...fields]);
 }
 
 /** What the line calls a struct: its type fields, and the text or the field name before it. */
@@ -298,6 +334,12 @@ function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, 
   const namesBothEnds = named !== undefined || (isOneWay && arrow !== undefined);
   if (route.from === route.to && !namesBothEnds) throw MALFORMED;
   return route;
+}
+
+/** It uses ids of its own, because the log's `idOf` would add a node for each name. */
+function hasRoute(part: Part, prefix: string, isOneWay: boolean): boolean {
+  const names = new NodeNames();
+  return O.isSome(O.tryCatch(() => routeOf(part, prefix, names.idOf, isOneWay)));
 }
 
 const nodeName = cached((text) => {
@@ -498,8 +540,9 @@ function responseOf(fields: Fields, name: string, termOffset: number): RpcRespon
   const matched = pick(fields, NAMES.match);
   const isRejection = matched === undefined ? REJECTION_NAME.test(name) : isNull(matched[0]);
   return {
-    term: natural(fields, NAMES.term, termOffset),
-    verdict: verdictOf(fields) ?? (isRejection || reject === "true" ? false : reject === "false" ? true : null),
+    term: natural(withLaterTerm(fields), NAMES.term, termOffset),
+    verdict: verdictOf(fields) ??
+      (isRejection || reject === "true" ? false : reject === "false" ? true : laterVerdictOf(fields)),
     answers: isVote ? (saysPreVote([fields], name) ? "preVote" : "vote") : isAppend ? "append" : null,
     index: index === undefined ? null : { value: Number(index), isMatch: index === match },
   };

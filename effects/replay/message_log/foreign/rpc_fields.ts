@@ -25,8 +25,9 @@ const INDEX = "index|idx|length|len";
 
 const UTF_8 = new TextDecoder();
 
+/** These names decide what a struct is, so a new one would change how existing logs are read. Add it to `LATER_NAMES`. */
 export const NAMES = {
-  term: names("|current|curr|cur|leader|candidate|c|voter|follower|sender|reply|response|resp|my term |id|number|num"),
+  term: names("|current|curr|cur|leader|candidate|c|voter|follower|sender term |id|number|num"),
   prev: names("prev|previous log|entry|logentry| |id|identifier"),
   prevIndex: names(`prev|pre|previous|prefix log|entry|logentry| ${INDEX}`, "prevlog entry|id"),
   prevTerm: names("prev|pre|previous|prefix log|entry|logentry| term"),
@@ -41,16 +42,11 @@ export const NAMES = {
   lastTerm: names("|candidate|c|leader last|latest log|entry|logentry| term", "|c logterm"),
   snapshotIndex: names("lastincludedlog|lastincluded|lastinclude|lastsnapshot|snapshot|snapshotlast index|idx"),
   snapshotTerm: names("lastincludedlog|lastincluded|lastinclude|lastsnapshot|snapshot|snapshotlast term"),
-  snapshot: names("snapshot|snap|snapshotlast|installsnap"),
-  metadata: names("metadata|meta"),
   granted: names("|is vote| granted|grant", "grantvote"),
   success: names("|is success|succeeded|successful"),
   reject: names("|is reject|rejected"),
   /** Verdicts that count only if their value is a boolean, because other structs have such fields too. */
-  consent: names(
-    "ok|accepted|accept|result|status|vote|voted|agree|agreed|approved|ack",
-    "isok|isvote|isvoted|isaccepted|votefor",
-  ),
+  consent: names("ok|accepted|accept|result|status|vote|voted|agree|agreed|approved|ack"),
   match: names(`match|matched|ack|acked ${INDEX}|`),
   /** These may or may not be the end of the append that a response acknowledges. */
   position: names(`last|lastlog|log|next|current| ${INDEX}`),
@@ -77,6 +73,14 @@ export const NAMES = {
   entryIndex: names("logindex|index|idx"),
   group: names("group|gid"),
   preVote: names("prevote|isprevote"),
+} as const;
+
+/** Names that count only in a struct that cannot be read without them. `later_names.ts` applies them. */
+export const LATER_NAMES = {
+  term: names("reply|response|resp|my term |id|number|num"),
+  consent: names("isok|isvote|isvoted|isaccepted|votefor"),
+  snapshot: names("snapshot|snap|snapshotlast|installsnap"),
+  metadata: names("metadata|meta"),
 } as const;
 
 export function pick(fields: Fields, { meaning }: Names): readonly FieldValue[] | undefined {
