@@ -15,6 +15,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "./clock/clock.ts";
 import { countingLogger } from "./logging/recurring.ts";
 import { errorLogger } from "./logging/writers.ts";
+import { containObservers } from "./node/contract/observers.ts";
 import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { orThrow, reasonOf } from "./problem.ts";
@@ -134,10 +135,12 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   internal: InternalSettings,
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
+  const logger = countingLogger(settings.logger ?? errorLogger, settings.clock ?? systemClock);
   const adapted = {
     stateMachine: adaptMachine(settings.stateMachine),
     clock: settings.clock && adaptClock(settings.clock),
-    logger: countingLogger(settings.logger ?? errorLogger, settings.clock ?? systemClock),
+    logger,
+    ...containObservers({ ...settings, ...monitor?.settings }, logger),
   };
   const complete = completeSettings({ ...settings, ...monitor?.settings, ...adapted });
   const options = orThrow(pipe(

@@ -37,6 +37,7 @@ import "../runtime/input/data_folder_test.ts";
 import "../runtime/input/no_space_test.ts";
 import "../runtime/input/reader_test.ts";
 import "../runtime/input/text_file_test.ts";
+import "../runtime/logging/contain_test.ts";
 import "../runtime/logging/loggers_test.ts";
 import "../runtime/logging/long_errors_test.ts";
 import "../runtime/logging/repeats_test.ts";

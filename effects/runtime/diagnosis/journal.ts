@@ -7,8 +7,10 @@ import { type Clock, dateOf } from "../clock/clock.ts";
 import { DateJumps } from "../clock/date_jumps.ts";
 import { durationInWords } from "../findings/describe_finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
+import { contain } from "../logging/contain.ts";
 import type { Logger } from "../logging/logger.ts";
 import { counterOf, EventCounter, recurringIn } from "../logging/recurring.ts";
+import { errorLogger } from "../logging/writers.ts";
 import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
 /** An entry ends when its observation has not repeated for this long. */
@@ -66,12 +68,13 @@ export class Journal {
   /** The node's election timeout and heartbeat interval, against which its observations are interpreted. */
   timing?: { readonly electionMs: number; readonly heartbeatMs: number };
   readonly #parts: JournalParts;
+  readonly #logger: Logger;
   readonly #open = new Map<string, OpenEntry>();
-  readonly #checks: (() => Alarm | null)[] = [];
+  readonly #checks: (() => Alarm | null | undefined)[] = [];
   readonly #counter: EventCounter;
   /** Includes the counters of components that are older than the node. */
   readonly #counters: Set<EventCounter>;
-  readonly #notes: (() => readonly string[])[] = [];
+  readonly #notes: (() => readonly string[] | undefined)[] = [];
   readonly #dates = new DateJumps();
   #jumps: ReturnType<Journal["dateJumps"]> = [];
   #tickAt = 0;
@@ -79,9 +82,10 @@ export class Journal {
   #closed: Observation[] = [];
   #since: number;
 
-  /** Creates an empty journal. */
-  constructor(parts: JournalParts) {
+  /** Creates an empty journal. An exception from a callback goes to `logger`, and not to the journal's caller. */
+  constructor(parts: JournalParts, logger: Logger = errorLogger) {
     this.#parts = parts;
+    this.#logger = logger;
     this.#counter = new EventCounter(parts.clock);
     this.#counters = new Set([this.#counter]);
     this.#since = this.#time();
@@ -158,7 +162,7 @@ export class Journal {
 
   /** Calls `check` on every tick, and raises the alarm that it returns. */
   poll(check: () => Alarm | null): void {
-    this.#checks.push(check);
+    this.#checks.push(contain(this.#logger, "journal", check));
   }
 
   /** The alarms that the polled checks return at this moment. */
@@ -181,7 +185,7 @@ export class Journal {
 
   /** Adds the sentences that `describe` returns whenever the remarks are read. */
   pollNotes(describe: () => readonly string[]): void {
-    this.#notes.push(describe);
+    this.#notes.push(contain(this.#logger, "journal", describe));
   }
 
   /** The sentences that the screens show beside the findings: recurring log events, and polled notes. */
@@ -193,7 +197,7 @@ export class Journal {
           (risk === undefined ? "" : ` Until this is fixed, ${risk}.`),
         isRisk: risk !== undefined,
       })),
-      ...this.#notes.flatMap((describe) => describe()).map((text) => ({ text, isRisk: false })),
+      ...this.#notes.flatMap((describe) => describe() ?? []).map((text) => ({ text, isRisk: false })),
     ];
   }
 
@@ -203,7 +207,7 @@ export class Journal {
     this.#recordDateJump(now);
     for (const check of this.#checks) {
       const alarm = check();
-      if (alarm !== null) this.raise(alarm);
+      if (alarm) this.raise(alarm);
     }
     if (this.#open.size === 0) return;
     for (const [subject, open] of this.#open) {
@@ -261,7 +265,7 @@ export class Journal {
   }
 
   #log(observation: Observation): void {
-    this.#parts.tell(shifted(observation, this.#dateOffset()));
+    contain(this.#logger, "journal", () => this.#parts.tell(shifted(observation, this.#dateOffset())))();
   }
 
   #end(subject: string, { activeMs, from, last, noticed }: OpenEntry): void {

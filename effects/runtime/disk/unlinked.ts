@@ -9,9 +9,16 @@ interface WithUnlinked {
   [IS_UNLINKED]?(): boolean;
 }
 
-/** Whether the next start is known not to find this file, this storage's log or this database. */
+/**
+ * Whether the next start is known not to find this file, this storage's log or this database. An exception proves nothing:
+ * a program's wrapper of a file may be unable to forward a method whose key is a symbol.
+ */
 export function isUnlinked(opened: object & WithUnlinked): boolean {
-  return opened[IS_UNLINKED]?.() ?? false;
+  try {
+    return opened[IS_UNLINKED]?.() ?? false;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 // Counts the warnings and errors that pass through a logger, so that the screens can show whatever keeps going wrong.
 import type { Clock } from "../clock/clock.ts";
+import { containLogger } from "./contain.ts";
 import { boundedFields, summarizeError } from "./error_fields.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
@@ -81,8 +82,9 @@ export class EventCounter {
     this.#clock = clock;
   }
 
-  /** Returns a logger that counts each event and passes it on, with long fields truncated. */
-  watch(logger: Logger): Logger {
+  /** Returns a logger that counts each event and passes it on, with long fields truncated. It never throws. */
+  watch(given: Logger): Logger {
+    const logger = containLogger(given);
     const counting: Logger = {
       log: (...event) => {
         event[2] &&= boundedFields(event[2]);

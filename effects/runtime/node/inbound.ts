@@ -38,7 +38,7 @@ import type { PeerProbes } from "./peers/peer_probes.ts";
 import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, SeenRequests } from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
 import type { ReadIndexResult, ReadRounds, Reads } from "./requests/reads.ts";
-import type { SelfWatch } from "./leadership/self_watch.ts";
+import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
 import type { MachineSnapshots } from "./replica/snapshots.ts";
 import type { Stamping } from "./requests/time.ts";
 import type { Writes } from "./requests/writes.ts";
@@ -59,7 +59,7 @@ interface InboundParts extends NodeContext {
   readonly probes: PeerProbes;
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
-  readonly selfWatch: SelfWatch;
+  readonly selfWatch: ContainedSelfWatch;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "receive">;
   readonly stamping: Stamping;
   readonly writes: Pick<Writes<never, never>, "receive">;

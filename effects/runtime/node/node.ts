@@ -61,7 +61,7 @@ import { PromiseRecord } from "./leadership/promise_record.ts";
 import type { StopReason } from "./contract/raft_node.ts";
 import { ReadRounds, Reads } from "./requests/reads.ts";
 import { Requests } from "./requests/requests.ts";
-import { SelfWatch } from "./leadership/self_watch.ts";
+import { type ContainedSelfWatch, startSelfWatch } from "./leadership/self_watch.ts";
 import type { CompleteSettings } from "./contract/settings.ts";
 import { Transfers } from "./leadership/transfers.ts";
 import { MachineSnapshots } from "./replica/snapshots.ts";
@@ -141,7 +141,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly membership: Membership<Reply>;
   readonly addressChanges: AddressChanges;
   readonly forming: NodeForming;
-  readonly selfWatch: SelfWatch;
+  readonly selfWatch: ContainedSelfWatch;
   readonly inbound: Inbound;
 
   readonly #stopping = new AbortController();
@@ -169,7 +169,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.settings = settings;
     this.stopped = new Promise((resolve) => this.#resolveStopped = resolve);
     this.#compacted = node.log.snapshot.index;
-    const journal = new Journal({ clock, tell: (observation) => logObservation(identity.id, observation, logger) });
+    const journal = new Journal({ clock, tell: (seen) => logObservation(identity.id, seen, logger) }, logger);
     const { crashes, starts, stoppedAt } = start.metadata;
     const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
     if (starts > 1) journal.add({ type: "Started", start: starts, crashes }, downMs);
@@ -245,7 +245,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, cluster, commands, connections, membership, network, persistence, recordUpdates },
       recovered.forming,
     );
-    const selfWatch = this.selfWatch = new SelfWatch({
+    const selfWatch = this.selfWatch = startSelfWatch({
       ...context,
       ...{ applier, cluster, delays, moves, network, pauses, probes, queue, rpc },
     });

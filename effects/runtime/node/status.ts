@@ -3,6 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
+import { contain } from "../logging/contain.ts";
 import { TIE_BREAKER_APP_VERSION } from "./state/cluster_record.ts";
 import { TIGHTEST_DISK } from "./contract/disk_reserve.ts";
 import { leaderOf } from "./state/engine.ts";
@@ -13,6 +14,7 @@ import type { SystemState } from "./state/system_state.ts";
 export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Command, Reply, Query, Answer>): Status {
   const { applier, context: { identity, system }, leadership, network: { transport }, node, reads, writeQueue } =
     running;
+  const { logger } = running.context;
   const peers = transport?.counters();
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = node.configuration;
   return {
@@ -37,7 +39,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       stalled: leadership.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
       disk: running.disk.own,
       diskFull: running.disk.full.length > 0 ? running.disk.full : undefined,
-      certificateExpiresAt: transport?.certificate?.()?.to,
+      certificateExpiresAt: contain(logger, "transport", () => transport?.certificate?.()?.to)(),
       forming: running.forming.status,
       integrity: running.integrity.status,
       job: running.job.status(),
@@ -74,7 +76,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       ...running.cluster.counters,
       ...running.inbound.counters,
       ...running.job.counters,
-      transportViolations: transport?.violations() ?? 0,
+      transportViolations: contain(logger, "transport", () => transport?.violations())() ?? 0,
     },
   };
 }

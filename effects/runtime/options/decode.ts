@@ -5,6 +5,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
+import { containLogger } from "../logging/contain.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { LOGGER } from "./types.ts";
@@ -89,7 +90,7 @@ export function withDefaults<Options extends object>(options: Options, table: Op
 
 /** The logger for messages about `options`, whose own `logger` may be invalid. */
 export function loggerOf({ logger }: { readonly logger?: unknown }): Logger {
-  return LOGGER.is(logger) ? logger : errorLogger;
+  return LOGGER.is(logger) ? containLogger(logger) : errorLogger;
 }
 
 /** A longer string may be a key or a token in the wrong place. */

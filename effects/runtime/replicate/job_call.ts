@@ -26,16 +26,26 @@ export function recordCall(
   { address, id, listen }: JobSettings,
   job: LeaderJob,
 ): JobCall {
-  const trace: { stack?: unknown } = {};
-  Error.captureStackTrace(trace, entry);
-  const site = /^\s+at (?:.*? \()?(.+:\d+:\d+)\)?$/m.exec(`${trace.stack}`)?.[1];
+  const site = O.toUndefined(O.tryCatch(() => callerOf(entry)));
   const call = { job, placement: JSON.stringify([id, address, listen]), site, at: Date.now(), isInTurn: true };
   void Promise.resolve().then(() => call.isInTurn = false);
   return call;
 }
 
-/** Whether `next` is a different job from `previous`, which has the same directory and is still open. */
+/** This runs the program's hook for stack traces, if it has one. The hook expects an `Error`, and may throw. */
+function callerOf(entry: (...args: never[]) => unknown): string | undefined {
+  const trace = new Error();
+  Error.captureStackTrace(trace, entry);
+  return /^\s+at (?:.*? \()?(.+:\d+:\d+)\)?$/m.exec(`${trace.stack}`)?.[1];
+}
+
+/** Whether `next` is known to be a different job from `previous`, which has the same directory and is still open. */
 export function isSecondJob(previous: JobCall, next: JobCall, isLocal: boolean): boolean {
+  // A job may be a proxy or a mock, whose name or source text cannot be read.
+  return O.exists(Boolean)(O.tryCatch(() => differs(previous, next, isLocal)));
+}
+
+function differs(previous: JobCall, next: JobCall, isLocal: boolean): boolean {
   if (previous.placement !== next.placement) return true;
   if (previous.job === next.job) return false;
   if (previous.job.name && next.job.name && previous.job.name !== next.job.name) return true;

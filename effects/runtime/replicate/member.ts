@@ -4,6 +4,7 @@ import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { systemClock } from "../clock/clock.ts";
 import { errorLogger } from "../logging/writers.ts";
+import { logFailureOnce } from "../logging/contain.ts";
 import type { Logger } from "../logging/logger.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import type { Monitor } from "../monitor/monitor.ts";
@@ -157,7 +158,8 @@ export class Member {
       if (failure !== undefined) throw new Problem(`Node ${node.id} stopped: ${failure}`);
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
-    void new OutageWatch(node, options).run(stopping.signal, (reason) => this.fail(reason));
+    new OutageWatch(node, options).run(stopping.signal, (reason) => this.fail(reason))
+      .catch((error) => logFailureOnce(logger, "outage-watch", error));
   }
 
   /** Adds the fields of a `ClusterMember` to `fields`. */

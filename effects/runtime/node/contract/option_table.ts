@@ -4,6 +4,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { systemClock } from "../../clock/clock.ts";
+import { containLogger } from "../../logging/contain.ts";
+import { counterOf } from "../../logging/recurring.ts";
 import { errorLogger } from "../../logging/writers.ts";
 import { decodeOptions, loggerOf, type OptionRow, type OptionTable, plainOptions } from "../../options/decode.ts";
 import { BOOLEAN, FUNCTION, hasMethod, isFunction, LOGGER, nullable, OPT_IN, satisfying } from "../../options/types.ts";
@@ -134,7 +136,13 @@ export function decodeNodeOptions<Options extends object>(given: Options, table:
   }
   const decoded = decodeOptions(options, table);
   if (E.isLeft(decoded)) throw new StartFailure({ type: "Settings", message: `Cannot start: ${decoded.left}` });
-  return "ephemeralMember" in table ? keepJoins(options, decoded.right) : decoded.right;
+  return withContainedLogger("ephemeralMember" in table ? keepJoins(options, decoded.right) : decoded.right);
+}
+
+/** A counting logger never throws, and a wrapper would hide its counter from the journal. */
+function withContainedLogger<Options extends object>(options: Options): Options {
+  const logger = Reflect.get(options, "logger");
+  return LOGGER.is(logger) && counterOf(logger) === undefined ? { ...options, logger: containLogger(logger) } : options;
 }
 
 /** An ephemeral member is refused without joins, but programs have run with a string such as "false". */

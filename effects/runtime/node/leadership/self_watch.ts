@@ -9,6 +9,7 @@ import type { RoleChanged } from "../../../../core/outbox.ts";
 import type { Instant } from "../../clock/clock.ts";
 import { expiryAlarm, type Unwitnessed } from "../../diagnosis/observation.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
+import { type Contained, containMethods } from "../../logging/contain.ts";
 import { decodeRefusal } from "../../transport/refusal.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";
@@ -36,6 +37,14 @@ const DEAD_AFTER_MS = 10_000;
 const REPLACEMENT_MS = 30_000;
 
 const MIN_APPEND_WAIT_MS = 2_000;
+
+/** A `SelfWatch` whose exceptions are logged. */
+export type ContainedSelfWatch = Contained<SelfWatch, keyof SelfWatch>;
+
+export function startSelfWatch(parts: SelfWatchParts): ContainedSelfWatch {
+  const methods = ["roleChanged", "connected", "unreachable", "tick", "writeEnded", "appendWaitMs"] as const;
+  return containMethods(parts.logger, "self-watch", new SelfWatch(parts), methods);
+}
 
 export class SelfWatch {
   readonly #parts: SelfWatchParts;

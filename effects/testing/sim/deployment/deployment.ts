@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Check } from "../../../replay/checks/check.ts";
 import type { DiskOperation, MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import { DIAGNOSTIC_FAILED } from "../../../runtime/logging/contain.ts";
 import type { Logger } from "../../../runtime/logging/logger.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Address, Incarnation } from "../../../runtime/storage/storage.ts";
@@ -343,7 +344,11 @@ export class Deployment {
   async #run(process: PodProcess): Promise<void> {
     const { advertises, expect, isNumbered, isShared, program, service } = this.configuration;
     const { pod, settings } = process;
-    const log: Logger["log"] = (level, message) => {
+    const log: Logger["log"] = (level, message, fields) => {
+      // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
+      if (fields?.code === DIAGNOSTIC_FAILED && !process.isDead) {
+        this.#world.abort(new Error(`${pod.name}: ${fields.stack}`));
+      }
       const isNotable = level === "error" || /^(Waiting|Bootstrapping|Joining|Added a|Removed a)/.test(message);
       if (isNotable && !process.isDead) this.tell(pod, message);
     };

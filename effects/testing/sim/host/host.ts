@@ -2,6 +2,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
+import { DIAGNOSTIC_FAILED } from "../../../runtime/logging/contain.ts";
+import type { LogFields } from "../../../runtime/logging/logger.ts";
 import { StartFailure } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { adaptMachine } from "../../../runtime/node/contract/later_members.ts";
@@ -113,7 +115,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
         resumed: () => this.gate.passed(),
       }),
       random,
-      logger: { log: (level, message) => level === "error" && !process.isDead && this.#loggedError(message) },
+      logger: { log: (level, ...event) => level === "error" && !process.isDead && this.#loggedError(...event) },
       electionMs: timeScale * plan.electionMs,
       heartbeatMs: timeScale * plan.heartbeatMs,
       requestTimeoutMs: 4 * timeScale * plan.electionMs,
@@ -250,8 +252,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     await node?.close({ transferLeadership: false });
   }
 
-  #loggedError(message: string): void {
-    const { fail, observer: { counted: { faults } }, tell } = this.#environment;
+  #loggedError(message: string, fields?: LogFields): void {
+    const { fail, observer: { counted: { faults } }, tell, watch } = this.#environment;
+    // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
+    if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
     if (!message.startsWith("Integrity problem")) return;
     const sentence = `node ${this.id} reports: ${message}`;
     if (faults.flippedBits + faults.corruptStates + faults.corruptLogs + faults.divergedStates > 0) tell(sentence);
