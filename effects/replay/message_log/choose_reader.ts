@@ -45,6 +45,8 @@ const LOOSE_MESSAGE =
 
 /** The start of a line that only a native log is likely to have. */
 const NATIVE_START = /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/;
+/** A field that only a native header has. `recordLog` always writes it. */
+const DISK_FIELD = /^[\s[]*(?:\{.*)?"disk"\s*:\s*"(?:logged|instant)"/;
 const NODE_LIST = /^[\s[{]*"nodes": ?\[/;
 const GO_FAILURE = /^--- FAIL: |"Action":"fail"|^panic: /;
 
@@ -56,6 +58,14 @@ type Fact =
   | "header"
   | "nativeMessage"
   | "invalidNative"
+  /** The reader that allows remarks, quoted ids and any case has accepted a header, or a message after it. */
+  | "lenientHeader"
+  | "lenientMessage"
+  /** It has accepted an input that no peer sends, such as a tick, which no other format has. */
+  | "localInput"
+  | "invalidLenient"
+  /** The first object has the field `disk` of a native header. */
+  | "diskField"
   | "foreignMessage"
   | "protobuf"
   /** An RPC with the paper's fields, before any header. */
@@ -94,7 +104,7 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       return !isDecided(facts);
     },
   };
-  if (isValidNative(facts) || isMistypedNative(facts)) return new LogReader(file);
+  if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) return new LogReader(file);
   if (hasForeignContent(facts)) return new ForeignReader(names);
   if (resemblesNative(facts)) return new LogReader(file);
   throw noMessagesError(file, facts.seen.get("unreadable"), facts.seen.has("damagedMessage"));
@@ -104,13 +114,21 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
 
 function isDecided(facts: Facts): boolean {
   const { seen } = facts;
+  if (hasOwnHeader(facts)) return true;
+  // Another implementation may list its nodes too, so only the whole log can tell.
+  if (seen.has("lenientHeader") && !seen.has("invalidLenient") && !seen.has("header")) return isMistypedNative(facts);
   // Without a header, the paper's RPCs are another implementation's, unless the whole log is valid as a native one.
   if (!seen.has("invalidNative")) return seen.has("nativeMessage") && !seen.has("paperRpc");
   return seen.has("header") || seen.has("foreignMessage") || seen.has("trace") || isMistypedNative(facts);
 }
 
+function hasOwnHeader({ seen }: Facts): boolean {
+  return seen.has("diskField") || seen.has("localInput");
+}
+
 function isValidNative({ seen }: Facts): boolean {
-  return seen.has("text") && !seen.has("invalidNative");
+  return (seen.has("text") && !seen.has("invalidNative")) ||
+    (seen.has("lenientMessage") && !seen.has("invalidLenient"));
 }
 
 function isMistypedNative(facts: Facts): boolean {
@@ -144,17 +162,19 @@ function resemblesNative({ seen }: Facts): boolean {
 
 // ---- Facts ----
 
-/** Gives each line to both readers. */
+/** Gives each line to all readers. */
 class FactCollector implements Facts {
   readonly seen = new Map<Fact, number>();
   readonly latest = new Set<Fact>();
   readonly #native: LogReader;
+  readonly #lenient: LogReader;
   readonly #foreign = new ForeignReader();
   #line = 0;
 
   constructor(file: string) {
     // What people may type in a native log, such as an extra field, is also usual in the log of another implementation.
     this.#native = new LogReader(file, { isStrict: true });
+    this.#lenient = new LogReader(file);
   }
 
   take(text: string): void {
@@ -167,6 +187,7 @@ class FactCollector implements Facts {
     this.#note("nativeStart", NATIVE_START.test(line.slice(0, 100)));
     const events = this.#readAsForeign(line);
     if (!this.seen.has("invalidNative")) this.#readAsNative(line);
+    if (!this.seen.has("invalidLenient")) this.#readLeniently(line);
     if (this.seen.has("invalidNative")) this.#readLoosely(line, events);
   }
 
@@ -196,6 +217,23 @@ class FactCollector implements Facts {
     } catch (error) {
       if (!(error instanceof RecordingError)) throw error;
       this.#note("invalidNative", true);
+    }
+  }
+
+  #readLeniently(line: string): void {
+    this.#note("diskField", !this.seen.has("lenientHeader") && DISK_FIELD.test(line));
+    try {
+      const events = this.#lenient.take(line);
+      if (events.length === 0) return;
+      // The other rules decide about a log without a header.
+      this.#note("invalidLenient", this.#lenient.isStartAssumed);
+      if (this.#lenient.isStartAssumed) return;
+      this.#note("lenientHeader", true);
+      this.#note("lenientMessage", this.#lenient.messages > 0);
+      this.#note("localInput", events.some(({ happened }) => "message" in happened && !("from" in happened.message)));
+    } catch (error) {
+      if (!(error instanceof RecordingError)) throw error;
+      this.#note("invalidLenient", true);
     }
   }
 
