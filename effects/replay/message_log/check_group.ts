@@ -140,6 +140,8 @@ const FOLLOWER_RULES = COMPLETE_LOG_RULES.filter((rule) => !MAJORITY_RULES.inclu
 const KILLED_INSTANCE =
   "In a test with restarts, an instance that the test has killed may still send: check rf.killed() after each wait.";
 
+const STATE_THE_START = " If the nodes start empty, print the line `raftfold: voters A B C` before the first message.";
+
 const MAX_DEVIATIONS_PER_KIND = 100;
 
 class GroupCheck implements GroupResult {
@@ -178,6 +180,7 @@ class GroupCheck implements GroupResult {
   /** Why the events before a `doubt` event are partial. Undefined if there is no such event. */
   #gapBeforeDoubt: string | null | undefined;
   #isInDoubt = false;
+  #hasCreditedStart = false;
   /**
    * For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to.
    */
@@ -234,6 +237,7 @@ class GroupCheck implements GroupResult {
       sends: this.#sends,
       report: (violation) => this.#report(violation),
       note: (text) => this.notes.push(text),
+      describeLine,
     });
   }
 
@@ -284,6 +288,7 @@ class GroupCheck implements GroupResult {
 
   finish(applied: readonly SafetyViolation[]): void {
     const { violations } = this;
+    if (violations.length === 0) this.#reducerCheck?.noteUnproven();
     if (this.#reducerCheck?.hasWrongStart === false) this.hostHints = this.#hostCheck?.finish() ?? [];
     // No set of voters makes a run correct that has such a violation anyway.
     if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
@@ -332,6 +337,7 @@ class GroupCheck implements GroupResult {
       } else if ("state" in happened) {
         const { configuration, log, role, term } = happened.state;
         voters ??= configuration.voters;
+        survey.addState(happened.state);
         const isFresh = term === 0 && log.last.index === 0;
         if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
         if (survey.receivers.has(node) || isFresh) continue;
@@ -438,6 +444,9 @@ class GroupCheck implements GroupResult {
   #check(node: NodeId, term: number, line: number, check: (evidence: Evidence) => CheckResult): void {
     const before = this.#evidence;
     const [after, violations] = check({ ...before, line });
+    if (violations.length > 0 && this.#creditMissingStart(violations, line, check)) {
+      return this.#check(node, term, line, check);
+    }
     this.#evidence = after;
     if (nodeFacts(after, node, term).hasLed && !nodeFacts(before, node, term).hasLed) {
       this.leaders.push({ term, node, line });
@@ -455,6 +464,30 @@ class GroupCheck implements GroupResult {
       if (!isDoubted) this.#report(this.#majorities.withAssumption(this.#withFacts(found, node)));
       else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
     }
+  }
+
+  /** Weakens the evidence once a violation may be due to missing first lines. Returns whether it did so now. */
+  #creditMissingStart(
+    found: readonly SafetyViolation[],
+    line: number,
+    check: (evidence: Evidence) => CheckResult,
+  ): boolean {
+    if (this.#hasCreditedStart || !found.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) return false;
+    const { describeLine, native } = this.#options;
+    const trustsStates = native?.isStartAssumed === false && this.#reducerCheck?.hasWrongStart === false;
+    if (!this.#survey.mayLackStart(trustsStates)) return false;
+    this.#hasCreditedStart = true;
+    this.#evidence = this.#survey.creditMissingStart(this.#evidence);
+    const [, remaining] = check({ ...this.#evidence, line });
+    const excused = found.find(({ rule }) => !remaining.some((one) => one.rule === rule));
+    if (excused !== undefined && !this.#playedLines.has(line)) {
+      const remedy = native === null ? STATE_THE_START : "";
+      this.notes.push(
+        `The log may lack its first lines. Otherwise ${describeLine(line)} would break the rule ${excused.rule}: ` +
+          `${excused.message}.${remedy}`,
+      );
+    }
+    return true;
   }
 
   #withFacts(found: SafetyViolation, node: NodeId): SafetyViolation {

@@ -2,10 +2,10 @@
 // its sender's reducer produced.
 //
 // A log may omit inputs, so a difference is a violation only where no omission explains it. After the first difference
-// the replayed states may be wrong, and the invariants that compare the logs of several nodes stop.
+// the replayed states may be wrong, so a conflict between nodes fails only if the messages and stated logs prove it.
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+import type { EntryId, NodeId } from "../../../core/entry.ts";
+import type { PeerMessage, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { capital } from "../../runtime/words.ts";
 import { type Check, type HostView, Violation } from "../checks/check.ts";
@@ -13,22 +13,28 @@ import { queuesEnd } from "../checks/invariants/bounds.ts";
 import { CommittedEntries } from "../checks/invariants/committed.ts";
 import { assertHasCommittedEntries, LEADER_COMPLETENESS } from "../checks/invariants/leaders.ts";
 import { logMatching } from "../checks/invariants/log_matching.ts";
-import { committedStays } from "../checks/invariants/monotonic.ts";
+import { committedStays, onlyDurableIsApplied } from "../checks/invariants/monotonic.ts";
 import { nobodyObjects } from "../checks/invariants/outboxes.ts";
 import { STEP_CHECKS } from "../checks/invariants/step_checks.ts";
 import { logWritesAreReported, ownCommitsAreImmutable } from "../checks/invariants/whole_logs.ts";
+import { CommitProof } from "../checks/safety/commit_proof.ts";
 import { checkLeader } from "../checks/safety/elections.ts";
 import { initialEvidence } from "../checks/safety/evidence.ts";
+import { isNewer } from "../checks/safety/leader_logs.ts";
 import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
 import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
 import { entryOf } from "../common/entry_of.ts";
+import { isFromLeader } from "./hints/hint.ts";
 import type { LogStep } from "./log_fold.ts";
 import { explainDifference } from "./message_difference.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
 const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
+
+/** It compares a host's report with the node's state. The other checks of a step hold in any state, even a wrong one. */
+const APPLIED_CHECK = onlyDurableIsApplied().name;
 
 const WHOLE_LOG_CHECKS = [logWritesAreReported().name, ownCommitsAreImmutable().name];
 const MAX_SCANNED_ENTRIES = 1_000;
@@ -123,9 +129,12 @@ export interface ReducerCheckOptions {
   readonly isStartAssumed: boolean;
   /** The nodes whose inputs the log covers. */
   readonly receivers: ReadonlySet<NodeId>;
+  /** Whether the lost end of its sender's recording can explain a message. The replayed states then stay exact. */
+  readonly mayBeLost?: (message: PeerMessage, line: number) => boolean;
   readonly sends: LatestSends;
   readonly report: (violation: SafetyViolation) => void;
   readonly note: (text: string) => void;
+  readonly describeLine: (line: number) => string;
 }
 
 export class ReducerCheck {
@@ -139,13 +148,25 @@ export class ReducerCheck {
   readonly #checks: Set<Check>;
   /** Election Safety over both kinds of leaders: those that the reducer elects and those that only send messages. */
   #leaders = initialEvidence();
+  readonly #commits: CommitProof;
+  /** The nodes that have differed from their reducers, or may have, since their latest stated state. */
+  readonly #doubtful = new Set<NodeId>();
+  /** The last entry in each node's latest stated state. */
+  readonly #statedEnds = new Map<NodeId, EntryId>();
+  /** By voter and candidate, the term of the latest vote request whose log is older than that entry. */
+  readonly #staleTerms = new Map<string, number>();
   #isInSync = true;
+  /** Whether the replayed states can be trusted. A recorded node's state does not depend on the logs of its peers. */
+  #areStatesExact = true;
+  /** The first conflict between replayed states that may be wrong. */
+  #unproven: { readonly line: number; readonly text: string } | null = null;
   #hasMatched = false;
   #hasNoted = false;
 
   constructor(options: ReducerCheckOptions) {
     const committed = new CommittedEntries();
     this.#options = options;
+    this.#commits = new CommitProof(options.report);
     this.#clusterChecks = options.isStartAssumed
       ? []
       : [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
@@ -162,15 +183,27 @@ export class ReducerCheck {
 
   started(node: Node, line: number): void {
     const host = this.#updateHost(node);
+    if (node.role === "leader") this.#addLeader(node.id, node.term, line);
+    this.#commits.stated(node, line);
+    this.#doubtful.delete(node.id);
+    this.#statedEnds.set(node.id, node.log.last);
     this.#run(line, (check) => check.started?.(host, node, [], { hosts: this.#hosts }));
   }
 
   stepped({ after, before, line, message, outbox }: LogStep): void {
+    const isElected = after.role === "leader" && before.role !== "leader";
+    // The votes are logged, so they prove an election even from a wrong state, unless the voters have changed.
+    if (isElected && (!this.hasWrongStart || this.#commits.hasFixedVoters)) this.#addLeader(after.id, after.term, line);
     if (this.hasWrongStart) return;
+    if (before.role === "leader" && after.commit > before.commit && message.type === "AppendResponse") {
+      this.#commits.counted(after, line);
+    }
+    if (message.type === "RequestVote") this.#addVoteRequest(before, message);
+    // An omitted input may have kept the real node from timing out, or from writing the entries of its term.
+    if (isElected || (message.type === "Tick" && after.term > before.term)) this.#doubtful.add(after.id);
     forEachSent(outbox, (sent) => {
       if (COMPARED_TYPES.has(sent.type)) this.#wasSent[this.#keys.of(sent, after.id)] = true;
     });
-    if (after.role === "leader" && before.role !== "leader") this.#addLeader(after.id, after.term, line);
     const [step, cluster] = [{ host: this.#updateHost(after), before, message, after, outbox }, { hosts: this.#hosts }];
     this.#run(line, (check) => check.stepped?.(step, cluster));
   }
@@ -182,13 +215,32 @@ export class ReducerCheck {
 
   /** Call before the receiver's step. */
   delivered(logged: PeerMessage, sender: Node | undefined, line: number): void {
-    if (this.hasWrongStart || !COMPARED_TYPES.has(logged.type)) return;
-    const { isRecorded, note, receivers, report, sends } = this.#options;
-    if (!this.isUnsent(logged)) {
-      this.#hasMatched = true;
-      return;
+    const isUnsent = this.isUnsent(logged);
+    // A host may rewrite a snapshot, so it is never unsent, but it must come from the term's leader too.
+    if (isFromLeader(logged) && (isUnsent || logged.type === "InstallSnapshot") && logged.term > 0) {
+      this.#addLeader(logged.from, logged.term, line);
     }
-    if (logged.type === "Append" || logged.type === "Heartbeat") this.#addLeader(logged.from, logged.term, line);
+    if (isUnsent && !this.hasWrongStart && !this.#options.mayBeLost?.(logged, line)) {
+      this.#addDifference(logged, sender, line);
+    }
+    this.#hasMatched ||= !isUnsent && COMPARED_TYPES.has(logged.type);
+    // Until then, the invariants find the same conflicts in the replayed states.
+    this.#commits.isActive ||= isUnsent;
+    this.#commits.delivered(logged, line, isUnsent);
+  }
+
+  /** Call after the last line of a log without violations, whose replayed states may still show a conflict. */
+  noteUnproven(): void {
+    if (this.#unproven === null) return;
+    const [{ line, text }, { describeLine, note }] = [this.#unproven, this.#options];
+    note(
+      `At ${describeLine(line)}, the replayed states break an invariant (${text}). ` +
+        "That is not a violation, because a message differs from the reducer, so omitted inputs may explain it.",
+    );
+  }
+
+  #addDifference(logged: PeerMessage, sender: Node | undefined, line: number): void {
+    const { describeLine, isRecorded, note, receivers, report, sends } = this.#options;
     if (sender !== undefined && receivers.has(sender.id)) {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
@@ -197,14 +249,16 @@ export class ReducerCheck {
       } else if (!this.#hasNoted) {
         const difference = explainDifference(logged, sent?.message, sender);
         note(
-          `Line ${line} is the first to differ from the reducer: ${sends.describe(logged, sender)}. ` +
+          `${describeLine(line).replace(/^line /, "Line ")} is the first to differ from the reducer: ` +
+            `${sends.describe(logged, sender, describeLine)}. ` +
             `${difference === null ? "" : `${capital(difference)}. `}The log may omit inputs of that node.`,
         );
       }
       this.#hasNoted = true;
+      this.#doubtful.add(sender.id);
     }
     this.#isInSync = false;
-    for (const check of this.#clusterChecks) this.#checks.delete(check);
+    this.#areStatesExact &&= isRecorded && !this.#hasNoted;
   }
 
   #isContradiction(logged: PeerMessage, sender: Node, sent: PeerMessage | undefined): boolean {
@@ -213,13 +267,24 @@ export class ReducerCheck {
     if (isRecorded && isExact) return true;
     if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
       // An omitted input can explain a refusal, but hardly a vote.
-      return isExact || (logged.granted && (this.#isInSync || !isRecorded));
+      return isExact || (logged.granted && (this.#isInSync || (!isRecorded && this.#mustRefuse(logged))));
     }
     if (logged.type === "AppendResponse" && sent?.type === logged.type && sent.term === logged.term) {
       return isExact && O.isNone(logged.hint) !== O.isNone(sent.hint);
     }
     const claimsToLead = logged.type === "Append" || logged.type === "Heartbeat";
     return isExact && claimsToLead && sender.role === "candidate" && sender.term === logged.term;
+  }
+
+  /** Whether the reducer's refusal stands after a difference. If the voter is doubtful, only its stated log counts. */
+  #mustRefuse({ from, term, to }: PeerMessage): boolean {
+    return !this.#doubtful.has(from) || this.#staleTerms.get(`${from} ${to}`) === term;
+  }
+
+  #addVoteRequest({ id, log }: Node, { from, last, term }: RequestVote): void {
+    const stated = this.#statedEnds.get(id);
+    if (stated === undefined || !isNewer(stated, last) || !log.matches(stated.index, stated.term)) return;
+    this.#staleTerms.set(`${id} ${from}`, term);
   }
 
   #addLeader(from: NodeId, term: number, line: number): void {
@@ -240,7 +305,11 @@ export class ReducerCheck {
       } catch (error) {
         if (!(error instanceof Violation)) throw error;
         this.#checks.delete(check); // its history is inconsistent from here on
-        this.#options.report(violation("invariant", line, error.message, []));
+        const needsExactStates = this.#clusterChecks.includes(check) ||
+          (check.name === APPLIED_CHECK && this.#hasNoted);
+        if (this.#areStatesExact || !needsExactStates) {
+          this.#options.report(violation("invariant", line, error.message, []));
+        } else this.#unproven ??= { line, text: error.message };
       }
     }
   }

@@ -4,7 +4,7 @@
 // it never assumes that a receiver acted on a message. It also ignores the fields of rejections and heartbeat
 // responses, whose meaning varies between implementations.
 import * as O from "fp-ts/lib/Option.js";
-import { isConfChange } from "../../../../core/entry.ts";
+import { isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, Message } from "../../../../core/message.ts";
 import { nodesInWords } from "../../../runtime/words.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
@@ -15,6 +15,8 @@ import {
   type Evidence,
   lastOwnTerm,
   majorityIndex,
+  nodeFacts,
+  type Observed,
   quorumSize,
   type TermFacts,
   termFacts,
@@ -115,7 +117,7 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     ? `${quorumSize(sets[0])} nodes, itself included`
     : `${quorumSize(sets[0])} of ${nodesInWords(sets[0].voters)}; the leader is not a voter, and must not count itself`;
   const evidence = updateTerm(before, term, { commit });
-  let replicatedIn: TermFacts | null = null;
+  let older: { readonly facts: TermFacts; readonly base: Observed<{ readonly index: number }> } | null = null;
   for (const [earlier, facts] of descending(before.terms, term)) {
     if (facts.commit >= commit) return [evidence, []];
     const leader = facts.leader?.node ?? 0;
@@ -127,33 +129,31 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     const acks = Array.from(descending(facts.acks), ([node, { index }]) => [node, index] as const);
     const replicated = Math.max(0, ...own.map((set) => majorityIndex(set, [[leader, held], ...acks])));
     if (replicated < commit) continue;
-    if (replicated > (facts.base?.index ?? 0)) return [evidence, []];
-    replicatedIn ??= facts;
+    const base = facts.base ?? nodeFacts(before, leader, earlier).shortestLog;
+    if (base === null || replicated > base.index) return [evidence, []];
+    older ??= { facts, base };
   }
-  const claim = `leader ${from} of term ${term} announces commit index ${commit}`;
   const holders = [
     from,
     ...Array.from(descending(current.acks)).flatMap(([id, { index }]) => index < commit ? [] : id),
   ];
   const missing = Math.max(1, quorumSize(sets[0]) - holders.filter((id) => countsIn(sets[0], id)).length);
   const { cause, proof } = diagnoseCommit(before, from, term, commit, missing);
-  const found = replicatedIn?.base
+  const found = older !== null
     ? violation(
       "commit-of-older-term",
       evidence.line,
-      `${claim}, but a majority has acknowledged only entries of earlier terms`,
+      describeOlderCommit(from, term, commit),
       [
-        {
-          line: replicatedIn.base.line,
-          note: `the leader's own entries start at index ${replicatedIn.base.index + 1}`,
-        },
-        ...ackLines(replicatedIn),
+        { line: older.base.line, note: `the leader's own entries start at index ${older.base.index + 1}` },
+        ...ackLines(older.facts),
       ],
     )
     : violation(
       "commit-without-majority",
       evidence.line,
-      `${claim}, but no leader has received acknowledgements of that index from a majority (${quorum})`,
+      `${describeCommit(from, term, commit)}, ` +
+        `but no leader has received acknowledgements of that index from a majority (${quorum})`,
       [
         { line: current.leader.line, note: `node ${from} acts as leader` },
         ...ackLines(current),
@@ -163,6 +163,14 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
       cause,
     );
   return [evidence, [found]];
+}
+
+function describeCommit(leader: NodeId, term: number, commit: number): string {
+  return `leader ${leader} of term ${term} announces commit index ${commit}`;
+}
+
+export function describeOlderCommit(leader: NodeId, term: number, commit: number): string {
+  return `${describeCommit(leader, term, commit)}, but a majority has acknowledged only entries of earlier terms`;
 }
 
 function ackLines({ acks }: TermFacts): readonly ProofLine[] {

@@ -59,7 +59,13 @@ export function checkVoteRequest(before: Evidence, { from, last, term, to }: Req
       last.index >= held.index ? CAUSES.keptConflict : undefined,
     ),
   ];
-  if (assumptions.restarted.includes(from)) return [evidence, lost];
+  if (assumptions.restarted.includes(from)) {
+    const isShorter = last.index < (nodeFacts(evidence, from, term).shortestLog?.index ?? Infinity);
+    return [
+      isShorter ? updateNode(evidence, from, term, { shortestLog: { index: last.index, line } }) : evidence,
+      lost,
+    ];
+  }
   const [after, twice] = castVote(
     updateNode(evidence, from, term, { campaign: { index: last.index, term: last.term, line } }),
     from,

@@ -119,6 +119,8 @@ export interface NodeFacts {
   readonly votesFrom: readonly Observed<{ readonly node: NodeId }>[];
   /** The last entry according to the node's vote request. */
   readonly campaign: Observed<EntryId> | null;
+  /** Replaces `campaign` for a node that restarts, and so may campaign twice: the lowest last index in its requests. */
+  readonly shortestLog: Observed<{ readonly index: number }> | null;
   readonly hasLed: boolean;
   /** The highest entry that the node acknowledged or sent. */
   readonly held: Observed<EntryId> | null;
@@ -146,6 +148,7 @@ const NO_NODE: NodeFacts = {
   votedFor: [],
   votesFrom: [],
   campaign: null,
+  shortestLog: null,
   hasLed: false,
   held: null,
   minPrevIndex: Infinity,

@@ -5,7 +5,7 @@ import { type Evidence, type Observed, type Overwrites, termFacts } from "./evid
 import { descending, lookup } from "./int_map.ts";
 
 /** Limits the work per message. Giving up can hide a violation but not invent one. */
-const MAX_TERMS_SEARCHED = 32;
+export const MAX_TERMS_SEARCHED = 32;
 
 export function describePosition({ index, term }: EntryId): string {
   return `index ${index} of term ${term}`;

@@ -1,8 +1,9 @@
 // Decides, in a first pass over a log, what the safety checker may assume about it.
 //
 // Only a log of `fuzz` says that it is complete. Any other counts as complete if it starts with an election and every
-// response has a request. Entries older than that election may be on any node, and may be committed. Even then the
-// first lines may be missing, so the nodes are credited with every vote and acknowledgement that those could have held.
+// response has a request. Entries older than that election may be on any node, and may be committed. Unless the log
+// states its start, the first lines may be missing even then. Before a violation is reported, the nodes are therefore
+// credited with every vote and acknowledgement that those lines could have held.
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type {
@@ -14,6 +15,7 @@ import type {
   PeerMessage,
   RequestVote,
 } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
@@ -73,6 +75,10 @@ export class Survey {
   #hasDuplicates = false;
   #hasAcks = false;
   #hasCommits = false;
+  #highestCommit = 0;
+  /** Whether the log gives states, and whether the lines before each state account for it. */
+  #hasStates = false;
+  #areStatesExplained = true;
 
   readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
   readonly #terms = new Map<number, TermSurvey>();
@@ -88,6 +94,21 @@ export class Survey {
   get isBootstrapped(): boolean {
     const { index, term } = this.#inherited;
     return term <= 1 || index <= 1 || (term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP);
+  }
+
+  /** Whether the log may lack its first lines. `trustsStates` is false if its initial states are known to be wrong. */
+  mayLackStart(trustsStates: boolean): boolean {
+    const startsEmpty = trustsStates && this.#hasStates && this.#areStatesExplained && this.#inherited.index === 0;
+    return this.appointedTerm === 0 && !startsEmpty && !(this.hasStart && this.isBootstrapped);
+  }
+
+  /** Notes a state in which a node starts or restarts. An empty node has no past that the log could lack. */
+  addState({ commit, id, log: { last }, role, term }: Node): void {
+    const known = this.#terms.get(last.term);
+    const hasGotEntries = last.index <= (known?.lastIndex ?? 0) || known?.requests.has(id) === true;
+    this.#hasStates = true;
+    this.#areStatesExplained &&= role === "follower" && hasGotEntries && commit <= this.#highestCommit &&
+      (term === 0 || this.#terms.size > 0);
   }
 
   /** Notes that any node may start with the entries up to `last`. */
@@ -148,8 +169,7 @@ export class Survey {
     for (const [term, { overwrites }] of this.#terms) {
       for (const [node, overall] of overwrites) held = updateNode(held, node, term, { overall });
     }
-    held = updateTerm(held, 0, { commit: index });
-    return this.appointedTerm > 0 || (this.hasStart && this.isBootstrapped) ? held : this.#creditMissingStart(held);
+    return updateTerm(held, 0, { commit: index });
   }
 
   /** Credits the nodes with whatever lost messages of the terms after `after`, up to `upTo`, could have held. */
@@ -176,7 +196,10 @@ export class Survey {
     return message.entries.some((entry) => isConfChange(entry) && entry.index > this.#inherited.index);
   }
 
-  #creditMissingStart(evidence: Evidence): Evidence {
+  /** Credits the nodes with whatever the lines before the first could have held. */
+  creditMissingStart(before: Evidence): Evidence {
+    // No line shows these facts.
+    let evidence = { ...before, line: 0 };
     const initialTerms = new Map(this.#initialTerms);
     // Old entries may have changed the membership, so any number of votes may have won an earlier election.
     const voterCount = this.isBootstrapped ? evidence.assumptions.voters.length : 0;
@@ -198,7 +221,7 @@ export class Survey {
         }
       }
     }
-    return evidence;
+    return { ...evidence, line: before.line };
   }
 
   #addPeerMessage(message: PeerMessage, line: number): void {
@@ -241,6 +264,7 @@ export class Survey {
     link.unanswered++;
     if (message.type !== "InstallSnapshot") {
       this.#hasCommits ||= message.commit > (this.appointedTerm > 0 ? this.#inherited.index : 0);
+      this.#highestCommit = Math.max(this.#highestCommit, message.commit);
       term.lastIndex = Math.max(term.lastIndex, message.commit);
     }
     if (message.type === "Heartbeat") return;
