@@ -95,7 +95,8 @@ export interface LockProbe {
 
 /** Returns undefined if this runtime cannot test the lock of an open file. */
 export function openLockProbe(path: string): LockProbe | undefined {
-  if (process.platform === "win32") return undefined; // it cannot delete a locked file
+  // On Windows, an open probe would keep Node and Bun from opening the file exclusively, which is their lock.
+  if (process.platform === "win32") return undefined;
   if (IS_DENO) {
     const file = Deno.openSync(path, { read: true });
     return { isHeld: () => !file.tryLockSync(false), close: () => file.close() };

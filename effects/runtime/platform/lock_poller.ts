@@ -5,6 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
 import { type Clock, wait } from "../clock/clock.ts";
+import { systemRandom } from "../random/random.ts";
 import { descriptorsOf } from "./lock_file.ts";
 
 const IS_LINUX = process.platform === "linux";
@@ -20,6 +21,9 @@ const LOOK_MS = 200;
  */
 const MIN_RETRY_MS = 20;
 const MAX_RETRY_MS = 2_000;
+
+/** Standbys that attempt at the same moment exclude each other, so each adds a random delay of up to this. */
+const MAX_JITTER_MS = 60;
 
 /** The holder's descriptor in `/proc`, and the `fileId` of the file that it refers to. */
 interface Holder {
@@ -50,6 +54,12 @@ export class LockPoller {
     this.#blindAttempts = holder === undefined ? this.#blindAttempts + 1 : 0;
     if (holder !== undefined) return wait(LOOK_MS, repeatingWhileHeld(holder, clock), signal);
     return wait(Math.min(MIN_RETRY_MS * 2 ** (this.#blindAttempts - 1), MAX_RETRY_MS), clock, signal);
+  }
+
+  /** Replaces `untilAttemptDue` once the holder is known to have gone. A dying process may release its lock last. */
+  untilReleaseDue(clock: Clock, signal: AbortSignal): Promise<void> {
+    this.#blindAttempts = 0;
+    return wait(MIN_RETRY_MS + systemRandom.next() * MAX_JITTER_MS, clock, signal);
   }
 }
 

@@ -1,6 +1,20 @@
-// Deno prompts for a permission that is missing, which optional reads must avoid.
+// Deno prompts for a permission that is missing, which optional operations must avoid.
+
+function isGranted(permission: Deno.PermissionDescriptor): boolean {
+  return !("Deno" in globalThis) || Deno.permissions.querySync(permission).state === "granted";
+}
 
 /** Whether reading `path` is allowed without a prompt. */
 export function mayRead(path: string): boolean {
-  return !("Deno" in globalThis) || Deno.permissions.querySync({ name: "read", path }).state === "granted";
+  return isGranted({ name: "read", path });
+}
+
+/** Whether the network permission covers the Unix socket at `path`. */
+export function mayUseSocket(path: string): boolean {
+  return isGranted({ name: "net", host: `unix:${path}` });
+}
+
+/** Whether signals may be sent to other processes without a prompt. */
+export function maySignal(): boolean {
+  return isGranted({ name: "run" });
 }

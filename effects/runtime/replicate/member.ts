@@ -19,7 +19,9 @@ import { loadMonitor, startDecodedNode } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
 import { Problem } from "../problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
+import type { Storage } from "../storage/storage.ts";
 import { tcpTransport } from "../transport/tcp/tcp_transport.ts";
+import { heldDisk } from "./held_disk.ts";
 import { PROGRAM_COMMANDS } from "./own_commands.ts";
 import {
   checkPlacement,
@@ -61,6 +63,8 @@ export interface Start {
   readonly isTakeover?: boolean;
   /** Creates the transport, unless the options have one. */
   readonly tcp?: typeof tcpTransport;
+  /** Whether another worker has taken over `dataDir`. It is called before each write. */
+  readonly isDisplaced?: () => boolean;
 }
 
 /** The monitor that each member's node has. */
@@ -71,14 +75,13 @@ export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
   options: MemberOptions | DiscoveringMemberOptions,
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
-  { canReadState, isTakeover, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
+  { canReadState, isDisplaced, isTakeover, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const { closeOnSignal: _, dataDir, insecure, listen: _listen, tls, ...settings } = options;
   const { id } = options;
   const { address, bound, cluster } = checkPlacement(options);
   const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
-  // Without buffering, a killed process finds the commit index of every state that it has shown.
-  const ownStorage = options.storage ?? fileStorage(logDirectory(directory), { recordBytes: 0 });
+  const ownStorage = options.storage ?? storageIn(logDirectory(directory), isDisplaced);
   const { storage, transport } = waitingForPredecessor(
     dataDir === undefined && !options.storage ? ignoredByGit(ownStorage, directory) : ownStorage,
     options.transport ?? tcp({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
@@ -113,6 +116,11 @@ export async function startMember<Command, Reply, Query, Answer>(
     await monitor?.port.close();
     throw error;
   }
+}
+
+function storageIn(directory: string, isDisplaced: Start["isDisplaced"]): Storage {
+  // Without buffering, a killed process finds the commit index of every state that it has shown.
+  return fileStorage(directory, { disk: isDisplaced && heldDisk(directory, isDisplaced), recordBytes: 0 });
 }
 
 async function placeMember(

@@ -2,12 +2,14 @@
 //
 // The storage's own lock would not do, because a member releases that between discovery, its start and each rejoin.
 import * as O from "fp-ts/lib/Option.js";
+import { hasLiveRival } from "../../../core/leadership/holder.ts";
 import { type Clock, wait } from "../clock/clock.ts";
 import { DiskError } from "../disk/disk.ts";
 import { diskError } from "../disk/system_disk.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { HolderNote } from "../platform/holder_note.ts";
+import { needsSocket, openHolderSocket, RivalSockets } from "../platform/holder_socket.ts";
 import {
   acquireLock,
   FlockFailure,
@@ -17,14 +19,12 @@ import {
   usesFallbackLock,
 } from "../platform/lock_file.ts";
 import { fileId, LockPoller } from "../platform/lock_poller.ts";
-import { holdSpareFiles, withoutWaitingForFiles } from "../platform/spare_files.ts";
+import { withoutWaitingForFiles } from "../platform/spare_files.ts";
 import { reasonOf } from "../problem.ts";
+import { CHECK_MS, Hold } from "./hold.ts";
 import { createDirectory } from "./own_directory.ts";
 
 const LOCK = "holder";
-
-/** How often the holder checks that its directory still exists. */
-const CHECK_MS = 1_000;
 
 /** After a deletion, this lets a responsive holder end its run, and the deploy finish deleting. */
 const SETTLE_MS = 2 * CHECK_MS;
@@ -46,15 +46,6 @@ export function isShortage(error: unknown): boolean {
   return error instanceof FlockFailure || SHORTAGE.test(reasonOf(error));
 }
 
-/** The exclusive use of a directory. */
-export interface Hold {
-  /** Aborts if the directory is deleted or replaced, as by `git clean` or a build. Its lock then excludes no new worker. */
-  readonly lost: AbortSignal;
-  /** Looks at the directory now, and returns whether it is lost. The storage may notice a deletion first. */
-  check(): boolean;
-  release(): void;
-}
-
 /** Waits until this worker holds `directory`. Resolves with null if `signal` aborts first. Rejects after a lasting error. */
 export async function holdDirectory(
   directory: string,
@@ -65,13 +56,13 @@ export async function holdDirectory(
   const standby = new Standby(directory, clock, logger);
   try {
     while (!signal.aborted) {
-      const result = standby.attempt();
+      const result = await standby.attempt();
       if (typeof result === "object") return result;
-      await (result === "held" ? standby.poller.untilAttemptDue(clock, signal) : wait(RETRY_MS, clock, signal));
+      await (result === "held" ? standby.untilAttemptDue(signal) : wait(RETRY_MS, clock, signal));
     }
     return null;
   } finally {
-    standby.closeProbe();
+    standby.close();
   }
 }
 
@@ -86,12 +77,13 @@ interface LockFile {
 }
 
 class Standby {
-  readonly poller: LockPoller;
   readonly #directory: string;
   readonly #path: string;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #note: HolderNote;
+  readonly #poller: LockPoller;
+  readonly #rivals: RivalSockets;
   #file: LockFile | undefined;
   #hasStoodBy = false;
   /** Since when each attempt has failed, and since when with a lasting kind of error. */
@@ -103,13 +95,14 @@ class Standby {
     this.#clock = clock;
     this.#logger = logger;
     this.#note = new HolderNote(this.#path, clock);
-    this.poller = new LockPoller(this.#path);
+    this.#poller = new LockPoller(this.#path);
+    this.#rivals = new RivalSockets(directory);
   }
 
   /** After a failure, the lock counts as held. */
-  attempt(): Hold | "held" | "unknown" {
+  async attempt(): Promise<Hold | "held" | "unknown"> {
     try {
-      const result = this.#lock();
+      const result = await this.#lock();
       this.#failing = undefined;
       this.#hasStoodBy = true;
       return result;
@@ -119,28 +112,60 @@ class Standby {
     }
   }
 
-  closeProbe(): void {
+  /** A connection to the holder needs no polling. It also outlasts the deletion of the directory. */
+  async untilAttemptDue(signal: AbortSignal): Promise<void> {
+    if (!this.#rivals.hasConnected) return await this.#poller.untilAttemptDue(this.#clock, signal);
+    await this.#rivals.untilDisconnected(signal);
+    await this.#poller.untilReleaseDue(this.#clock, signal);
+  }
+
+  close(): void {
+    this.#closeProbe();
+    this.#rivals.disconnect();
+  }
+
+  #closeProbe(): void {
     const { probe } = this.#file ?? {};
     if (this.#file !== undefined) this.#file.probe = undefined;
     O.tryCatch(() => probe?.close());
   }
 
-  #lock(): Hold | "held" | "unknown" {
+  async #lock(): Promise<Hold | "held" | "unknown"> {
+    this.#rivals.disconnect();
     const path = this.#path;
     const id = this.#lockFileId();
     if (id === undefined) return "unknown";
     // The fallback of release 0.8.0 takes any open descriptor for a holder.
-    if (usesFallbackLock(path)) this.closeProbe();
+    if (usesFallbackLock(path)) this.#closeProbe();
     else if (this.#file !== undefined) this.#file.probe ??= openLockProbe(path);
+    const rivals = needsSocket(path) ? await this.#rivals.probe() : [];
+    if (hasLiveRival(rivals)) return "held";
     const lock = O.toUndefined(acquireLock(path, 0o600));
     if (lock === undefined) return "held";
     let hold: Hold | undefined;
     try {
-      if (fileId(path) === id && this.#note.claim(lock.kinds)) hold = this.#watch(lock, id);
+      if (this.#note.isFree(lock.kinds, rivals)) hold = await this.#claim(lock, id);
     } finally {
       if (hold === undefined) lock.release();
     }
     return hold ?? "held";
+  }
+
+  /** Listens before it looks at the other sockets again, so that two standbys cannot both replace a note. */
+  async #claim(lock: HeldLock, id: string): Promise<Hold | undefined> {
+    const [directory, note, path] = [this.#directory, this.#note, this.#path];
+    const hasSockets = needsSocket(path);
+    const socket = hasSockets ? await openHolderSocket(directory) : undefined;
+    let hold: Hold | undefined;
+    try {
+      const rivals = hasSockets ? await this.#rivals.probe(socket) : [];
+      if (hasLiveRival(rivals) || fileId(path) !== id || !note.claim(lock.kinds, rivals, socket?.id)) return undefined;
+      this.#rivals.removeDead();
+      this.#poller.announce();
+      return hold = new Hold({ directory, id, lock, note, path, socket }, this.#clock);
+    } finally {
+      if (hold === undefined) socket?.close();
+    }
   }
 
   /** The holder of a deleted or replaced directory must end its run before this worker starts one in the new directory. */
@@ -148,7 +173,7 @@ class Standby {
     former.goneAt ??= this.#clock.now();
     if (former.probe !== undefined) {
       if (former.probe.isHeld()) return true;
-      this.closeProbe();
+      this.#closeProbe();
       former.isReleased = true;
     }
     return !(former.isReleased && isReplaced) && this.#clock.now() < former.goneAt + SETTLE_MS;
@@ -171,34 +196,6 @@ class Standby {
     const id = fileId(this.#path);
     if (id !== undefined) this.#file = { id };
     return id;
-  }
-
-  #watch(lock: HeldLock, id: string): Hold {
-    const lost = new AbortController();
-    const releaseSpares = holdSpareFiles(this.#directory);
-    const check = (): boolean => {
-      // Other errors say nothing about the lock, and the storage reports a failing disk.
-      if (O.exists((current) => current !== id)(O.tryCatch(() => fileId(this.#path)))) lost.abort();
-      return lost.signal.aborted;
-    };
-    const tick = (): void => {
-      if (check()) return;
-      this.#note.renew();
-      cancel = this.#clock.after(CHECK_MS, tick);
-    };
-    let cancel = this.#clock.after(CHECK_MS, tick);
-    this.poller.announce();
-    return {
-      lost: lost.signal,
-      check,
-      release: (): void => {
-        cancel();
-        // A new directory may have another holder's note.
-        O.tryCatch(() => fileId(this.#path) === id && this.#note.remove());
-        releaseSpares();
-        lock.release();
-      },
-    };
   }
 
   /** Throws if `error` lasts, or shows that a worker which has never reached the lock is misconfigured. */

@@ -8,6 +8,7 @@ import { errorLogger } from "../logging/writers.ts";
 import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
 import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
+import type { Hold } from "./hold.ts";
 import { LatestRun } from "./job.ts";
 import { isSecondJob, type JobCall, recordCall } from "./job_call.ts";
 import type { ClusterMember, Start } from "./member.ts";
@@ -15,7 +16,7 @@ import { invalidSetting } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import { type LeaderJob, startJobMember } from "./run_on_leader.ts";
 import { SignalWatch } from "./signals.ts";
-import { type Hold, holdDirectory, isShortage } from "./standby.ts";
+import { holdDirectory, isShortage } from "./standby.ts";
 import { type JobSettings, jobSettings, type StartJobOptions } from "./start_job_options.ts";
 
 /**
@@ -139,9 +140,9 @@ class JobWorker {
         if (!this.#latestRun.returned.aborted) await this.#untilAbleToRun();
         const hold = await holdDirectory(dataDir, clock, signal, logger);
         if (hold === null) return;
-        hold.lost.addEventListener("abort", () => logger.log("error", this.#describeLoss(), { dataDir }));
+        hold.lost.addEventListener("abort", () => logger.log("error", this.#describeLoss(hold), { dataDir }));
         try {
-          await this.#serve(hold).finally(hold.release);
+          await this.#serve(hold).finally(() => hold.release());
           if (!hold.lost.aborted) return;
         } catch (error) {
           if (!isShortage(error)) throw error;
@@ -173,7 +174,8 @@ class JobWorker {
     over.abort();
   }
 
-  #describeLoss(): string {
+  #describeLoss(hold: Hold): string {
+    if (hold.isDisplaced()) return DISPLACED;
     const isAlone = this.#settings.local !== undefined || this.member?.node.status().members.length === 1;
     return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
   }
@@ -191,13 +193,14 @@ class JobWorker {
   async #serve(hold: Hold): Promise<void> {
     if (this.closing.signal.aborted) return;
     const { lost } = hold;
+    const isDisplaced = (): boolean => hold.isDisplaced();
     const ending = new AbortController();
     const { signal } = ending;
     const end = (): void => ending.abort();
     const { local: name } = this.#settings;
     const local = name === undefined ? undefined : { name, pid: process.pid };
     const start = (start: Start): Promise<ClusterMember> => {
-      const takeover = { ...start, isTakeover: true, tcp: exclusiveTcpTransport };
+      const takeover = { ...start, isDisplaced, isTakeover: true, tcp: exclusiveTcpTransport };
       return startJobMember(this.#settings, this.#job, this.#latestRun, takeover, local);
     };
     for (const cause of [this.closing.signal, lost]) cause.addEventListener("abort", end);
@@ -229,6 +232,10 @@ const MEMBER_LOST_DATA =
   "The job's directory was deleted or replaced, so this member stops. It can rejoin only while a " +
   "majority of the cluster has its data. Otherwise the job stays stopped until you stop every worker, delete this " +
   `directory on every machine, and start them again. ${DATA_DIR_REMEDY}`;
+
+const DISPLACED = "Another worker has taken over the job's directory while this one was blocked or paused, or " +
+  "holder.note was deleted. The job stops here, and this worker stands by. Install `flock` for every worker, so that " +
+  "a blocked holder keeps its job.";
 
 const SECOND_JOB =
   "startJob was called for a second job with the same directory, which stops the first job. Run both " +

@@ -1,5 +1,8 @@
 // Holders that share no kernel lock, and cannot see each other.
 import { assertEquals } from "@std/assert";
+import { stub } from "@std/testing/mock";
+import fs from "node:fs";
+import process from "node:process";
 import { HolderNote } from "../../../effects/runtime/platform/holder_note.ts";
 import type { KernelLock } from "../../../effects/runtime/platform/lock_file.ts";
 import { SimulatedClock } from "../../../mod.ts";
@@ -31,6 +34,7 @@ for (const [theirs, own, expectedMs] of CASES) {
     const startedAt = clock.now();
     while (!note.claim(own)) await clock.advance(1_000);
     assertEquals(clock.now() - startedAt, expectedMs);
+    note.close();
   });
 }
 
@@ -46,4 +50,46 @@ test("a note does not expire while its holder renews it, and is free once remove
   }
   holder.remove();
   assertEquals(note.claim([]), true);
+  note.close();
 });
+
+test("a socket that is named later proves its holder's death", () => {
+  const { clock, lock, note } = setUp(["native"]);
+  note.claim(["native"]);
+  note.nameSocket("late");
+  const isFreeBeside = (id: string): boolean => new HolderNote(lock, clock).isFree([], [{ id, state: "refused" }]);
+  assertEquals([isFreeBeside("earlier"), isFreeBeside("late")], [false, true]);
+  note.close();
+});
+
+test("a holder notices a successor, also after that has closed", async () => {
+  const { clock, lock, note } = setUp(["native"]);
+  const successor = new HolderNote(lock, clock);
+  note.claim(["native"]);
+  assertEquals(note.isDisplaced(), false);
+  while (!successor.claim([])) await clock.advance(10_000);
+  assertEquals([note.isDisplaced(), successor.isDisplaced()], [true, false]);
+  successor.remove();
+  assertEquals(note.isDisplaced(), true);
+  for (const one of [note, successor]) one.close();
+});
+
+const testWithSignals = Deno.build.os === "linux" ? testsThatNeed("read", "write", "run") : Deno.test.ignore;
+
+for (const [answer, isFree] of [["ESRCH", true], ["EPERM", false]] as const) {
+  testWithSignals(
+    `a holder that /proc does not list is ${isFree ? "gone" : "hidden"} if a signal gets ${answer}`,
+    () => {
+      const { note } = setUp([]);
+      const fail = (code: string): never => {
+        throw Object.assign(new Error(code), { code });
+      };
+      const readLink = (path: string): string => path.endsWith("/ns/pid") ? "another" : fail("ENOENT");
+      using _links = stub(fs, "readlinkSync", readLink as typeof fs.readlinkSync);
+      using _directories = stub(fs, "existsSync", () => false);
+      using _signals = stub(process, "kill", () => fail(answer));
+      using _permissions = stub(Deno.permissions, "querySync", () => ({ state: "granted" }) as Deno.PermissionStatus);
+      assertEquals(note.isFree([], []), isFree);
+    },
+  );
+}

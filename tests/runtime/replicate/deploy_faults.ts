@@ -10,7 +10,7 @@ import { waitFor } from "../../support/wait.ts";
 import type { Command, Event, Setup } from "./faulty_worker.ts";
 import { bundled, type Runtime, RUNTIMES } from "./runtimes.ts";
 
-type Traits = Omit<Setup, "name" | "root">;
+export type Traits = Omit<Setup, "name" | "root"> & { readonly runtime?: Runtime };
 
 interface Process {
   readonly traits: Traits;
@@ -20,22 +20,33 @@ interface Process {
   readonly input: WritableStreamDefaultWriter<Uint8Array>;
 }
 
+const ROUTINE_EVENTS: readonly Event["type"][] = ["opened", "injected", "done", "leap", "wrote"];
+
 export class Deploy {
-  readonly root: string = Deno.realPathSync(tempDirectory());
-  readonly directory: string = `${this.root}/local-job`;
+  readonly root: string;
+  readonly directory: string;
   /** The faults so far, for the report of a failure. */
   readonly history: string[] = [];
   readonly #runtime: Runtime;
   readonly #processes = new Set<Process>();
   #count = 0;
 
-  constructor(runtime: Runtime) {
+  /** `subdirectory` lengthens the job's path. */
+  constructor(runtime: Runtime, subdirectory: string = "app") {
     this.#runtime = runtime;
+    this.root = `${Deno.realPathSync(tempDirectory())}/${subdirectory}`;
+    this.directory = `${this.root}/local-job`;
+    fs.mkdirSync(this.root);
     fs.writeFileSync(`${this.root}/events`, "");
   }
 
   get events(): readonly Event[] {
     return fs.readFileSync(`${this.root}/events`, "utf8").split("\n").slice(0, -1).map((line) => JSON.parse(line));
+  }
+
+  /** The workers' standard error. */
+  get log(): string {
+    return fs.readFileSync(`${this.root}/log`, "utf8");
   }
 
   get workers(): readonly string[] {
@@ -59,7 +70,7 @@ export class Deploy {
   async start(traits: Traits): Promise<void> {
     const name = `w${++this.#count}`;
     const setup = JSON.stringify({ ...traits, name, root: this.root });
-    const program = [...RUNTIMES[this.#runtime](), await bundled("faulty_worker"), setup];
+    const program = [...RUNTIMES[traits.runtime ?? this.#runtime](), await bundled("faulty_worker"), setup];
     const script = 'ulimit -n 512; exec "$@" 2>>log';
     const child = spawnProcess("sh", ["-c", script, "sh", ...program], { cwd: this.root, stdin: "piped" });
     const workers = traits.threads ? Array.from({ length: traits.threads }, (_, i) => `${name}.${i}`) : [name];
@@ -78,6 +89,23 @@ export class Deploy {
     if (!worker.includes(".")) return await this.kill(worker);
     this.#recordKill(worker);
     await this.#send(worker, { type: "terminate" });
+  }
+
+  /** Stops the worker's process while `meanwhile` runs, as `docker pause` does. */
+  async pause(worker: string, meanwhile: () => Promise<void>): Promise<void> {
+    const { child } = this.#processOf(worker);
+    child.kill("SIGSTOP");
+    await meanwhile().finally(() => child.kill("SIGCONT"));
+  }
+
+  /** Makes hours pass for the standbys in other processes, until `isOver`. */
+  async leapUntil(isOver: () => boolean): Promise<void> {
+    const holder = this.#processOf(this.holder);
+    const standbys = this.workers.filter((worker) => !holder.workers.includes(worker));
+    while (!isOver()) {
+      await Promise.all(standbys.map((one) => this.order(one, { type: "leap" })));
+      await delay(250);
+    }
   }
 
   /** Kills the worker's process. */
@@ -126,8 +154,8 @@ export class Deploy {
   }
 
   describe(): string {
-    const events = this.events.filter(({ type }) => !["opened", "injected", "done"].includes(type)).slice(-12);
-    const log = fs.readFileSync(`${this.root}/log`, "utf8").slice(-1_500);
+    const events = this.events.filter(({ type }) => !ROUTINE_EVENTS.includes(type)).slice(-12);
+    const log = this.log.slice(-1_500);
     return [`${this.#runtime}: ${this.history.join(", ")}`, ...events.map((one) => JSON.stringify(one)), log].join(
       "\n",
     );
@@ -155,20 +183,27 @@ function is(type: Event["type"], worker?: string): (event: Event) => boolean {
 }
 
 /**
- * Throws if runs overlap, a fence does not rise or a worker gives up. The only run that another worker may overlap with
- * is one that a reload has made outlast `jobGraceMs`. Those overlaps are counted.
+ * Throws if runs overlap, a fence does not rise, a worker gives up, or a worker writes to a log that another has opened
+ * since. Another worker may overlap only with a run that a reload has made outlast `jobGraceMs`, or with that of a
+ * worker without a socket. Those overlaps are counted.
  */
 export function checkRuns(events: readonly Event[]): { readonly running: number; readonly excused: number } {
   const [running, overdue, killed] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const exposed = new Set(events.filter(is("exposed")).map(({ worker }) => worker));
   let [fence, excused] = [0, 0];
+  let writer: string | undefined;
   for (const { type, value, worker } of events) {
     assert(type !== "rejected", `${worker} gave up: ${value}`);
     if (type === "reload" && running.has(worker)) overdue.add(worker);
+    if (type === "starting") writer = worker;
+    assert(type !== "wrote" || worker === writer, `${worker} writes to the log of ${writer}`);
     if (type === "killed") killed.add(worker);
     if (type === "returned" || type === "killed") { for (const set of [running, overdue]) set.delete(worker); }
     if (type !== "run" && type !== "starting") continue;
     // On a busy machine, a member that starts wrongly may need longer for its run than the fault lasts.
-    const rivals = [...running].filter((other) => other === worker ? type === "run" : !overdue.has(other));
+    const rivals = [...running].filter((other) =>
+      other === worker ? type === "run" : !overdue.has(other) && !exposed.has(other)
+    );
     assertEquals(rivals, [], `${worker} overlaps with a run`);
     if (type === "starting") continue;
     assertGreater(Number(value), fence, `the fence of ${worker} does not rise`);
@@ -185,6 +220,9 @@ export type Fault = (deploy: Deploy, random: Random) => Promise<void>;
 
 /** Longer than the pause after which a standby would assume that a deleted directory's holder has stopped. */
 const BLOCK_MS = 4_000;
+
+/** Long enough for a standby to find the holder's note unchanged twice, at its slowest rate of attempts. */
+const SILENCE_MS = 5_000;
 
 /** Longer than the default `jobGraceMs`. */
 const OVERDUE_STEP_MS = 7_000;
@@ -213,6 +251,11 @@ function whileBlocked(change: (deploy: Deploy) => void): Fault {
     });
 }
 
+function outlastTimeouts(deploy: Deploy): Promise<void> {
+  const end = performance.now() + SILENCE_MS;
+  return deploy.leapUntil(() => performance.now() >= end);
+}
+
 /** Fails `call` in the standbys, first beside the holder, and then while they try to take over. */
 export function failing(call: string): Fault {
   return async (deploy, random) => {
@@ -237,7 +280,18 @@ export const SYSTEM_CALLS: readonly string[] =
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   "kill": (deploy) => deploy.replaceHolder((holder) => deploy.kill(holder)),
+  "kill before slow standbys": async (deploy, random) => {
+    await Promise.all(deploy.standbys.map((one) => deploy.order(one, { type: "hesitate", ms: 300 })));
+    await FAULTS.kill(deploy, random);
+  },
   "close": (deploy) => deploy.replaceHolder((holder) => deploy.order(holder, { type: "close" }, "done")),
+  "block": async (deploy) => {
+    await Promise.all([
+      deploy.order(deploy.holder, { type: "block", ms: SILENCE_MS }, "done"),
+      outlastTimeouts(deploy),
+    ]);
+  },
+  "pause": (deploy) => deploy.pause(deploy.holder, () => outlastTimeouts(deploy)),
   "reload during a slow step": (deploy) =>
     deploy.untilNextRun(() => deploy.order(deploy.holder, { type: "reload", stepMs: OVERDUE_STEP_MS })),
   "delete": (deploy) => deploy.untilNextRun(() => remove(deploy.directory)),

@@ -386,6 +386,32 @@ test("a failed member keeps the lock until its run has returned", async () => {
   await assertRejects(() => job.stopped);
 });
 
+// ---- A holder that only its note protects ----
+
+for (const noticed of Deno.build.os === "linux" ? ["before its next write", "within a second"] : []) {
+  test(`a displaced holder stops ${noticed}, changes no file, says why and stands by`, async () => {
+    const { clock, directory, events, local, logged, runs, settle, work } = setUp();
+    const contents = () =>
+      fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
+    const job = startJob(local, work("job"));
+    await runs(1);
+    // What a worker without locks does in another container once the note has expired.
+    fs.writeFileSync(`${directory}/holder.db`, "");
+    fs.unlinkSync(`${directory}/holder.note`);
+    fs.writeFileSync(`${directory}/holder.note`, JSON.stringify({ kinds: [], pid: 1, pidNamespace: "another" }));
+    const before = contents();
+    if (noticed === "within a second") await clock.advance(1_000);
+    else void job.node?.changeMembers({ add: new Map([[2, "b:1"]]) });
+    await settle(waitFor("the member's end", () => job.node === undefined));
+    assertEquals(events, ["job runs", "job returns"]);
+    assertEquals(contents(), before);
+    assertStringIncludes(logged.join(), "Another worker has taken over");
+    fs.unlinkSync(`${directory}/holder.note`);
+    await runs(2);
+    await settle(job.close());
+  });
+}
+
 // ---- Older directories ----
 
 const [DATE, HOUR_MS] = [Date.UTC(2030, 0), 3_600_000];

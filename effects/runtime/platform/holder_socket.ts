@@ -1,0 +1,219 @@
+// Lets the kernel say whether the holder of a directory lives, where workers share no lock. The holder listens on a Unix
+// socket beside the lock. That accepts connections from any container while the process exists, even if it is blocked or
+// paused, and refuses them once it has died. No data is sent.
+//
+// Only a directory that has used the fallback lock gets sockets, because `fs.cp` and some file watchers fail on them.
+import * as O from "fp-ts/lib/Option.js";
+import { Buffer } from "node:buffer";
+import fs from "node:fs";
+import net from "node:net";
+import process from "node:process";
+import { setTimeout as delay } from "node:timers/promises";
+import type { RivalSocket } from "../../../core/leadership/holder.ts";
+import { randomName, systemRandom } from "../random/random.ts";
+import { inspect, usesFallbackLock } from "./lock_file.ts";
+import { fileId } from "./lock_poller.ts";
+import { mayRead, mayUseSocket } from "./permissions.ts";
+
+/** No name is used twice, so a socket that has refused a connection never listens again. */
+const SOCKET_NAME = /^holder\.[0-9a-f]{12}\.sock$/;
+
+/** The room in a socket's address. Node silently truncates a longer path. */
+const MAX_ADDRESS_BYTES = 107;
+
+const ACCEPT_RETRY_MS = 1_000;
+
+/** Errors of `connect` that come from this process's own shortage, and must not let a timer decide instead. */
+const SHORTAGES: readonly unknown[] = ["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS"];
+
+/** Whether the holder of the lock at `path` should listen on a socket. */
+export function needsSocket(path: string): boolean {
+  return process.platform === "linux" && usesFallbackLock(path);
+}
+
+// ---- The holder's side ----
+
+export interface HolderSocket {
+  readonly name: string;
+  /** See `RivalSocket`. */
+  readonly id: string | undefined;
+  close(): void;
+}
+
+/** Resolves with undefined if the file system, the runtime's permissions or a shortage allow no socket. */
+export async function openHolderSocket(directory: string): Promise<HolderSocket | undefined> {
+  const name = `holder.${randomName(systemRandom, 6)}.sock`;
+  const [draft, path] = [name.replace(/sock$/, "part"), `${directory}/${name}`];
+  let stopListening: (() => void) | undefined;
+  const close = (): void => {
+    O.tryCatch(() => fs.unlinkSync(path));
+    stopListening?.();
+  };
+  try {
+    stopListening = await withAddresses(directory, (addressOf) => {
+      const address = addressOf(draft);
+      return address === undefined ? undefined : ("Deno" in globalThis ? listenInDeno : listenInNode)(address);
+    });
+    if (stopListening === undefined) return undefined;
+    // A socket also refuses connections between `bind` and `listen`, so it gets its name only now. Under that name it
+    // outlasts an ended thread too, for which the runtime removes the path that it has bound.
+    fs.renameSync(`${directory}/${draft}`, path);
+    return { name, id: socketId(path), close };
+  } catch {
+    close();
+    return undefined;
+  }
+}
+
+/** Resolves with a function that closes the socket and its connections. */
+function listenInNode(address: string): Promise<() => void> {
+  const connections = new Set<net.Socket>();
+  const server = net.createServer((connection) => {
+    connections.add(connection);
+    connection.on("error", () => {}).on("close", () => connections.delete(connection)).resume().unref();
+  });
+  const close = (): void => {
+    server.close();
+    for (const connection of connections) connection.destroy();
+  };
+  return new Promise((resolve, reject) => {
+    // Without `exclusive`, the primary of `node:cluster` would own the socket, and outlive this worker.
+    server.on("error", reject).listen({ exclusive: true, path: address }, () => resolve(close)).unref();
+  });
+}
+
+/** In Deno, child processes inherit a Unix socket of `node:net`, and would keep it listening after the holder's death. */
+function listenInDeno(address: string): Promise<() => void> {
+  const listener = Deno.listen({ path: address, transport: "unix" });
+  const open = new Set<{ close(): void }>([listener]);
+  const keep = async (connection: Deno.Conn): Promise<void> => {
+    open.add(connection);
+    connection.unref();
+    if (open.has(listener)) await connection.read(new Uint8Array(1)).catch(() => {});
+    if (open.delete(connection)) connection.close();
+  };
+  const accept = async (): Promise<void> => {
+    while (open.has(listener)) {
+      try {
+        void keep(await listener.accept());
+      } catch {
+        if (open.has(listener)) await delay(ACCEPT_RETRY_MS, undefined, { ref: false });
+      }
+    }
+  };
+  listener.unref();
+  void accept();
+  return Promise.resolve(() => {
+    for (const resource of open) resource.close();
+    open.clear();
+  });
+}
+
+// ---- A standby's side ----
+
+/** The sockets of other workers. A connection to a live one stays open, so that its end is noticed at once. */
+export class RivalSockets {
+  readonly #directory: string;
+  #connection: net.Socket | undefined;
+  #refused: readonly string[] = [];
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Whether the latest probe has connected to a rival. */
+  get hasConnected(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  /** Connects to the sockets in the directory except `own`, until one is listening. Rejects after a shortage. */
+  probe(own?: HolderSocket): Promise<readonly RivalSocket[]> {
+    this.disconnect();
+    return withAddresses(this.#directory, async (addressOf) => {
+      // Bun reports a lack of descriptors as a refused connection. This call fails for that lack first.
+      const names = fs.readdirSync(this.#directory).filter((name) => SOCKET_NAME.test(name) && name !== own?.name);
+      const sockets: RivalSocket[] = [];
+      for (const name of names) {
+        const id = socketId(`${this.#directory}/${name}`);
+        const state = await this.#connect(addressOf(name));
+        sockets.push({ id, state });
+        if (state === "listening") break;
+      }
+      this.#refused = names.filter((_, i) => sockets[i]?.state === "refused");
+      return sockets;
+    });
+  }
+
+  /** Resolves when the rival has closed its socket or died, or when `signal` aborts. */
+  untilDisconnected(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const done = (): void => {
+        signal.removeEventListener("abort", done);
+        resolve();
+      };
+      if (signal.aborted || this.#connection?.destroyed !== false) return resolve();
+      signal.addEventListener("abort", done);
+      this.#connection?.once("close", done);
+    });
+  }
+
+  /** Call as the new holder. Until then, a dead socket is the evidence that other standbys need. */
+  removeDead(): void {
+    for (const name of this.#refused) O.tryCatch(() => fs.unlinkSync(`${this.#directory}/${name}`));
+  }
+
+  disconnect(): void {
+    this.#connection?.destroy();
+    this.#connection = undefined;
+  }
+
+  #connect(address: string | undefined): Promise<RivalSocket["state"]> {
+    return new Promise((resolve, reject) => {
+      if (address === undefined) return resolve("unknown");
+      const connection = net.connect({ path: address }, () => {
+        this.#connection = connection.resume();
+        resolve("listening");
+      });
+      connection.on("error", (error) => {
+        const { code } = Object(error);
+        if (SHORTAGES.includes(code)) reject(error);
+        // The queue of a blocked holder may be full.
+        else resolve(code === "EAGAIN" ? "listening" : code === "ECONNREFUSED" ? "refused" : "unknown");
+      });
+    });
+  }
+}
+
+// ---- Addresses and ids ----
+
+/** Gives `use` the address of a socket in `directory` by its name, or undefined if this process cannot use any. */
+async function withAddresses<A>(
+  directory: string,
+  use: (addressOf: (name: string) => string | undefined) => A | Promise<A>,
+): Promise<A> {
+  // A descriptor of the directory gives it a short path.
+  const file = fs.openSync(directory, "r");
+  const link = `/proc/self/fd/${file}`;
+  const addressOf = (name: string): string | undefined => {
+    const fits = Buffer.byteLength(`${directory}/${name}`) <= MAX_ADDRESS_BYTES;
+    if (!fits && readProc(link, (path) => fs.readlinkSync(path)) === undefined) return undefined;
+    const address = `${fits ? directory : link}/${name}`;
+    return mayUseSocket(address) ? address : undefined;
+  };
+  try {
+    return await use(addressOf);
+  } finally {
+    fs.closeSync(file);
+  }
+}
+
+function socketId(path: string): string | undefined {
+  const kernel = readProc("/proc/sys/kernel/random/boot_id", (path) => fs.readFileSync(path, "utf8"))?.trim();
+  const file = fileId(path);
+  return kernel && file ? `${path.slice(path.lastIndexOf("/") + 1)} ${file} ${kernel}` : undefined;
+}
+
+/** Deno reads `/proc` only with all permissions. */
+function readProc(path: string, read: (path: string) => string): string | undefined {
+  return mayRead(path) ? inspect(() => read(path)) : undefined;
+}

@@ -1,0 +1,99 @@
+// A worker's exclusive use of a job's directory, from its takeover until it releases the directory or loses it.
+import * as O from "fp-ts/lib/Option.js";
+import type { Cancel, Clock } from "../clock/clock.ts";
+import type { HolderNote } from "../platform/holder_note.ts";
+import { type HolderSocket, needsSocket, openHolderSocket } from "../platform/holder_socket.ts";
+import type { HeldLock } from "../platform/lock_file.ts";
+import { fileId } from "../platform/lock_poller.ts";
+import { holdSpareFiles } from "../platform/spare_files.ts";
+
+/** How often the holder checks that it still has its directory. */
+export const CHECK_MS = 1_000;
+
+/** What a standby has acquired. */
+interface Takeover {
+  readonly directory: string;
+  /** The lock file. */
+  readonly path: string;
+  /** Its `fileId`. */
+  readonly id: string;
+  readonly lock: HeldLock;
+  readonly note: HolderNote;
+  readonly socket: HolderSocket | undefined;
+}
+
+export class Hold {
+  readonly #takeover: Takeover;
+  readonly #clock: Clock;
+  readonly #lost = new AbortController();
+  readonly #releaseSpares: () => void;
+  #cancelTick: Cancel;
+  #socket: HolderSocket | undefined;
+  #isOpeningSocket = false;
+  #isDisplaced = false;
+  #isReleased = false;
+
+  constructor(takeover: Takeover, clock: Clock) {
+    this.#takeover = takeover;
+    this.#clock = clock;
+    this.#socket = takeover.socket;
+    this.#releaseSpares = holdSpareFiles(takeover.directory);
+    this.#cancelTick = clock.after(CHECK_MS, () => this.#tick());
+  }
+
+  /**
+   * Aborts if another worker displaces this one, or if the directory is deleted or replaced, as by `git clean` or a
+   * build. Its lock then excludes no new worker.
+   */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Looks at the directory now, and returns whether it is lost. The storage may notice that first. */
+  check(): boolean {
+    if (this.isDisplaced() || this.#isReplaced()) this.#lost.abort();
+    return this.lost.aborted;
+  }
+
+  /** Whether another worker may have written to this directory. It calls no listener, so it is safe within a write. */
+  isDisplaced(): boolean {
+    // The note in a new directory says nothing about the files that this worker has open.
+    return this.#isDisplaced ||= this.#takeover.note.isDisplaced() && !this.#isReplaced();
+  }
+
+  release(): void {
+    const { id, lock, note, path } = this.#takeover;
+    this.#isReleased = true;
+    this.#cancelTick();
+    // A successor or a new directory has another holder's note.
+    O.tryCatch(() => fileId(path) === id && !this.isDisplaced() && note.remove());
+    note.close();
+    this.#releaseSpares();
+    this.#socket?.close();
+    lock.release();
+  }
+
+  /** An error says nothing about the lock, and the storage reports a failing disk. */
+  #isReplaced(): boolean {
+    const { id, path } = this.#takeover;
+    return O.exists((current) => current !== id)(O.tryCatch(() => fileId(path)));
+  }
+
+  #tick(): void {
+    if (this.check()) return;
+    this.#takeover.note.renew();
+    if (this.#socket === undefined && !this.#isOpeningSocket) void this.#openSocketIfNeeded();
+    this.#cancelTick = this.#clock.after(CHECK_MS, () => this.#tick());
+  }
+
+  /** The first worker without `flock` may arrive after this one has taken over. */
+  async #openSocketIfNeeded(): Promise<void> {
+    const { directory, note, path } = this.#takeover;
+    if (!O.getOrElse(() => false)(O.tryCatch(() => needsSocket(path)))) return;
+    this.#isOpeningSocket = true;
+    this.#socket = await openHolderSocket(directory);
+    this.#isOpeningSocket = false;
+    if (this.#isReleased) this.#socket?.close();
+    else if (this.#socket !== undefined) note.nameSocket(this.#socket.id);
+  }
+}
