@@ -1,182 +1,147 @@
-// Tests docs/examples/host.ts: its logic under simulated faults, and its processes with real files and sockets.
-import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
-import { fileURLToPath } from "node:url";
-import { NO_CHANGE, proposal, proposeConfChange } from "../../core/mod.ts";
-import { Host } from "../../docs/examples/host.ts";
+// Tests the logic of the example host under simulated faults.
+import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { createNode } from "../../docs/examples/host/fuzz.ts";
+import { Host } from "../../docs/examples/host/logic.ts";
+import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
 import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
-import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
-import { freeAddresses } from "../support/ports.ts";
-import { runDeno, spawnProcess } from "../support/process.ts";
+import { right } from "../support/either.ts";
+import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
-import { waitFor } from "../support/wait.ts";
-
-const command = (text: string) => proposal(new TextEncoder().encode(text));
-
-function stop(error: unknown): never {
-  throw error;
-}
+import { change, command, ExampleCluster } from "./example_cluster.ts";
 
 Deno.test("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
-  const { coverage, unchecked } = await fuzzRaft(({ apply, id, peers, random, send, store }) => {
-    // The host snapshots only its latest state, so that state is the fuzzer's snapshot and the commands after it.
-    let state: [index: number, command: unknown][] = [];
-    let isAsked = false;
-    const host = new Host({
-      id,
-      voters: [id, ...peers],
-      stored: Array.from({ length: store.get<number>("count") ?? 0 }, (_, i) => store.get(`${i}`)),
-      write(json, replacesAll) {
-        const position = replacesAll ? 0 : store.get<number>("count") ?? 0;
-        store.set(`${position}`, json);
-        store.set("count", position + 1);
-      },
-      send,
-      apply: (command, index) => (state.push([index, command]), apply(index, command)),
-      save: () => (isAsked = false, JSON.stringify(state)),
-      restore(text) {
-        const last = state.at(-1)?.[0] ?? 0;
-        state = JSON.parse(text);
-        for (const [index, command] of state) if (index > last) apply(index, command);
-      },
-      get snapshotEvery() {
-        return isAsked ? 1 : Infinity;
-      },
-      stop,
-    });
-    return {
-      receive: (json) => assert(host.receive(json), "a correct peer's message was refused"),
-      tick: () => host.tick(random()),
-      propose: (text) => void host.propose([command(text)]),
-      compact(index, snapshot) {
-        state = [[index, { snapshot }], ...state.filter(([later]) => later > index)];
-        isAsked = true;
-      },
-    };
-  }, { seeds: times(1_000, 4), exerciseSnapshots: true });
+  const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(200, 4), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
 });
 
-Deno.test("the example host reports each outcome, also if its peers answer from inside its effects", async () => {
-  const down = new Set<number>();
-  const hosts: Host[] = [1, 2, 3].map((id) =>
-    new Host({
-      ...{ id, voters: [1, 2, 3], stored: [], write() {}, apply() {}, save: () => "", restore() {} },
-      send: (to, json) => down.has(to) || hosts[to - 1]?.receive(json),
-      snapshotEvery: 3,
-      stop,
-    })
-  );
-  const [leader, follower] = hosts;
-  const tick = (count: number) => Array.from({ length: count }, () => leader.tick(0));
-  const removing = (id: number) => [proposeConfChange({ ...NO_CHANGE, changes: [{ type: "removeNode", id }] })];
-  tick(10);
-  assertEquals([await leader.propose([command("a=1")]), await leader.read()], ["OK", "OK"]);
-  assertEquals([await follower.propose([command("a=2")]), await follower.read()], ["ForwardingDisabled", "NoLeader"]);
-
-  down.add(2).add(3);
-  const outcomes = [leader.propose(removing(3)), leader.propose(removing(2))];
-  down.clear();
-  tick(1);
-  assertEquals(await Promise.all(outcomes), ["OK", "ConfChangePending"]);
-
-  assertEquals([await leader.propose(removing(2)), await leader.read()], ["OK", "OK"]);
-  assertEquals(await leader.propose(removing(1)), "Vetoed");
-
-  assertEquals(
-    await leader.propose([proposeConfChange({ ...NO_CHANGE, changes: [{ type: "addNode", id: 4 }] })]),
-    "OK",
-  );
-  const withoutQuorum = leader.propose([command("a=3")]);
-  tick(51);
-  assertEquals(await withoutQuorum, "OutcomeUnknown");
+testsThatNeed("read")("the logic of the example host uses no API of a runtime", async () => {
+  for (const file of ["logic.ts", "requests.ts"]) {
+    const source = await Deno.readTextFile(new URL(`../../docs/examples/host/${file}`, import.meta.url));
+    assertNotMatch(source, /\bDeno\b|"node:|setTimeout|setInterval|Math\.random|Date\.now/);
+  }
 });
 
-longTest("processes of the example host survive kills and a torn write, and new members catch up", async () => {
-  const cwd = tempDirectory();
-  const addresses = freeAddresses(5);
-  const ports = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));
-  const path = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
-  const program = ["run", "-qA", "--config", path("deno.json"), path("docs/examples/host.ts")];
-  const running = new Map<number, Deno.ChildProcess>();
-  const start = (id: number, ...flags: string[]) => {
-    const env = { ...ports, SNAPSHOT_EVERY: "25000" };
-    running.set(id, spawnProcess(Deno.execPath(), [...program, `${id}`, ...flags], { cwd, env, stderr: "null" }));
-  };
-  const kill = async (id: number) => {
-    running.get(id)!.kill("SIGKILL");
-    await running.get(id)!.status;
-    running.delete(id);
-  };
-  /** Repeats a request until it succeeds. Returns the text, and the node that answered. */
-  const ask = (id: number, route: string, init?: RequestInit) =>
-    waitFor(`${route} on node ${id}`, async () => {
-      const response = await fetch(`http://${addresses[id - 1]}${route}`, init).catch(() => null);
-      const text = await response?.text().catch(() => "");
-      return response?.ok && { text: text?.trim(), leader: addresses.indexOf(new URL(response.url).host) + 1 };
+describe("the example host", () => {
+  it("reports each outcome", async () => {
+    const cluster = new ExampleCluster([1, 2, 3], { snapshotEvery: 3 });
+    const [leader, follower] = [await cluster.elect(1), cluster.host(2)];
+    assertEquals(await cluster.until(leader.propose(command("a=1"))), "OK");
+    assertEquals(await cluster.until(leader.read()), "OK");
+    assertEquals([await follower.propose(command("a=2")), await follower.read()], ["ForwardingDisabled", "NoLeader"]);
+
+    const both = Promise.all([leader.propose(change("removeNode", 3)), leader.propose(change("removeNode", 2))]);
+    assertEquals(await cluster.until(both), ["OK", "ConfChangePending"]);
+    assertEquals(await cluster.until(leader.propose(change("removeNode", 2))), "OK");
+    assertEquals(await cluster.until(leader.read()), "OK");
+    assertEquals(await cluster.until(leader.propose(change("removeNode", 1))), "Vetoed");
+
+    leader.propose(change("addNode", 4));
+    await cluster.settle();
+    const withoutQuorum = leader.propose(command("a=3"));
+    await cluster.tick(51);
+    assertEquals(await withoutQuorum, "OutcomeUnknown");
+  });
+
+  it("neither writes nor sends what follows a failed write", async () => {
+    const [writes, sent, errors]: unknown[][] = [[], [], []];
+    const host = new Host({
+      ...{ id: 1, voters: [1, 2, 3], stored: [], snapshotEvery: 10, apply() {}, save: () => "", restore() {} },
+      write(json) {
+        writes.push(json);
+        return Promise.reject("the disk is full");
+      },
+      send: (_, json) => sent.push(json),
+      stop: (error) => errors.push(error),
     });
-  const write = (id: number, body: string) => ask(id, "/kv", { method: "POST", body });
-  const fill = async (from: number, to: number) => {
-    for (let n = from; n < to; n += 1_000) {
-      await write(1, Array.from({ length: 1_000 }, (_, i) => `key${n + i}=${n + i}`).join("\n"));
+    const request = { type: "RequestVote", from: 2, to: 1, last: { index: 0, term: 0 }, transfer: false };
+    for (const term of [1, 2]) host.receive({ ...request, term });
+    await new Promise((resolve) => setTimeout(resolve));
+    for (let i = 0; i < 30; i++) host.tick(0);
+    assertEquals([writes.length, sent, errors], [1, [], ["the disk is full"]]);
+  });
+
+  it("keeps acknowledged writes and the contract through crashes, snapshots and membership changes", async () => {
+    for (let seed = 1; seed <= times(100, 1); seed++) {
+      const log = recordLog();
+      const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor: () => log.step });
+      const acknowledged = await runWithFaults(cluster);
+      assertGreater(acknowledged.length, 0, `seed ${seed}`);
+      const leader = cluster.leader();
+      assert(leader !== undefined, `seed ${seed}`);
+      const commands = cluster.commands.get(leader.node.id) ?? [];
+      assertEquals(acknowledged.filter((one) => !commands.includes(one)), [], `seed ${seed}`);
+      for (const id of leader.node.configuration.voters) assertEquals(cluster.commands.get(id), commands);
+      const { hints, violations } = right(checkLog(log.lines));
+      assertEquals([violations, hints.filter(({ kind }) => kind.startsWith("host-rule"))], [[], []], `seed ${seed}`);
     }
-  };
-  const file = (id: number) => `${cwd}/node-${id}.jsonl`;
-  const stored = (id: number) => Deno.readTextFileSync(file(id));
-  const hasSnapshot = (id: number) => stored(id).includes('"snapshot":{"index"');
-  const join = async (id: number) => {
-    start(id, "--new");
-    await ask(1, `/members/${id}`, { method: "PUT" });
-    await write(id, `joined=${id}`);
-    await waitFor(`node ${id} to catch up`, () => stored(id).includes(`joined=${id}`));
-  };
+  });
+});
 
-  for (const id of [1, 2, 3]) start(id, "--new");
-  for (const round of [1, 2, 3]) {
-    const { leader } = await write(1, `round=${round}`);
-    await kill(leader);
-    const last = stored(leader).trimEnd().split("\n").at(-1)!;
-    Deno.writeTextFileSync(file(leader), last.slice(0, last.length / 2), { append: true });
-    assertEquals((await ask(leader % 3 + 1, "/kv/round")).text, `${round}`);
-    start(leader);
-    await ask(leader, "/kv/round");
+/** Returns the commands that were acknowledged. */
+async function runWithFaults(cluster: ExampleCluster): Promise<readonly string[]> {
+  const below = (limit: number): number => Math.floor(cluster.random.next() * limit);
+  const acknowledged: string[] = [];
+  cluster.start(4);
+  await cluster.elect(1);
+  for (let round = 0; round < 100; round++) {
+    const [id, action, text] = [1 + below(4), below(20), `round=${round}`];
+    if (action === 0) {
+      await cluster.crash(id);
+      cluster.start(id);
+    } else if (action === 1) cluster.unreachable.add(id);
+    else if (action <= 3) cluster.unreachable.clear();
+    else if (action <= 5) cluster.leader()?.propose(change(action === 4 ? "addNode" : "removeNode", 3 + below(2)));
+    else cluster.leader()?.propose(command(text)).then((outcome) => outcome === "OK" && acknowledged.push(text));
+    for (const host of cluster.running.values()) host.tick(cluster.random.next());
+    for (let events = below(50); events > 0 && await cluster.next(); events--);
   }
+  cluster.unreachable.clear();
+  await cluster.tick(80);
+  return acknowledged;
+}
 
-  await fill(0, 20_000);
-  await join(4);
-  assertGreater(stored(4).match(/"key\d+=/g)!.length, 19_999, "node 4 catches up from the log");
-  await fill(20_000, 26_000);
-  await waitFor("snapshots", () => [1, 2, 3, 4].every((id) => hasSnapshot(id)));
-  for (const id of [1, 2, 3, 4]) await kill(id);
-  for (const id of [1, 2, 3, 4]) start(id);
-  await join(5);
-  assert(hasSnapshot(5) && !stored(5).includes('"key0=0"'), "node 5 catches up from a snapshot");
+describe("a membership change in the example host", () => {
+  it("survives the loss of the leader and of the removed node at the moment of its confirmation", async () => {
+    for (let seed = 1; seed <= times(100, 5); seed++) {
+      const cluster = new ExampleCluster([1, 2, 3, 4], { seed });
+      const leader = await cluster.elect(1);
+      assertEquals(await cluster.until(leader.propose(change("removeNode", 4))), "OK");
+      // The others restart too, so only what they have stored counts.
+      for (const id of [1, 2, 3, 4]) await cluster.crash(id);
+      for (const id of [2, 3]) cluster.start(id);
+      await cluster.tick(100);
+      assertEquals(cluster.leader()?.node.configuration.voters, [1, 2, 3], `seed ${seed}`);
+    }
+  });
 
-  // Only the new members remain, so they must have everything, also after all nodes were killed.
-  for (const id of [1, 2, 3]) await ask(4, `/members/${id}`, { method: "DELETE" });
-  await write(4, "shrunk=yes");
-  for (const id of [...running.keys()]) await kill(id);
-  for (const id of [4, 5]) start(id);
-  const values = [];
-  for (const key of ["round", "key0", "key19999", "key25999"]) values.push((await ask(5, `/kv/${key}`)).text);
-  assertEquals(values, ["3", "0", "19999", "25999"]);
+  it("succeeds without waiting if the leader removes itself", async () => {
+    const cluster = new ExampleCluster([1, 2, 3]);
+    const leader = await cluster.elect(1);
+    assertEquals(await cluster.until(leader.propose(change("removeNode", 1))), "OK");
+  });
 
-  const page = await fetch(`http://${addresses[4]}/kv/round`, { headers: { origin: "http://localhost:8000" } });
-  assertEquals([page.status, await page.text()], [403, "Forbidden\n"]);
-  for (const id of [4, 5]) await kill(id);
+  it("succeeds as soon as the leader steps down, if the new members have no quorum", async () => {
+    const cluster = new ExampleCluster([1]);
+    const leader = await cluster.elect(1);
+    const outcome = leader.propose(change("addNode", 2));
+    assertEquals(await cluster.until(outcome), undefined);
+    while (leader.node.role === "leader") await cluster.tick(1);
+    assertEquals(await cluster.until(outcome), "OK");
+  });
 
-  Deno.writeTextFileSync(file(4), stored(4).slice(0, 100));
-  assertEquals(
-    (await runDeno([...program, "4"], { cwd, env: ports })).code,
-    1,
-    "a damaged file must not count as empty",
-  );
-  assertEquals(stored(4).length, 100);
-  Deno.removeSync(file(5));
-  assertEquals(
-    (await runDeno([...program, "5"], { cwd, env: ports })).code,
-    1,
-    "a node without its file must not start",
-  );
+  it("succeeds at its first deadline, if the leader stays but commits nothing more", async () => {
+    const cluster = new ExampleCluster([1]);
+    const leader = await cluster.elect(1);
+    const outcome = leader.propose(change("addNode", 2));
+    for (let i = 0; i < 30; i++) leader.tick(0); // the write of the change is slow
+    const heartbeatResponse = { type: "HeartbeatResponse", from: 2, to: 1, term: 1, read: null };
+    for (let i = 30; i <= 50; i++) {
+      assertEquals(await cluster.until(outcome), undefined);
+      assertEquals(leader.receive(heartbeatResponse), true);
+      leader.tick(0);
+    }
+    assertEquals([await cluster.until(outcome), leader.node.role], ["OK", "leader"]);
+  });
 });

@@ -78,7 +78,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     }
     for (const { code, name } of readFragments()) await Deno.writeTextFile(`${project}/${name}`, code);
     cpSync(new URL("docs/deploy/app", ROOT), `${project}/app`, { recursive: true });
-    cpSync(new URL("docs/examples/host.ts", ROOT), `${project}/host.ts`);
+    copyExampleHost(project);
     reference = await readReference();
     await Deno.mkdir(`${project}/reference`);
     for (const { code, name } of reference.examples) await Deno.writeTextFile(`${project}/reference/${name}.ts`, code);
@@ -142,7 +142,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     await Deno.mkdir(cwd);
     await Deno.writeTextFile(`${cwd}/deno.json`, /^```json\r?\n(\{\s+"nodeModulesDir".*?)^```/ms.exec(guide)![1]);
     cpSync(new URL("tests/installing/fp_ts_program.txt", ROOT), `${cwd}/main.ts`);
-    cpSync(new URL("docs/examples/host.ts", ROOT), `${cwd}/host.ts`);
+    copyExampleHost(cwd);
     await run(["add", "--min-dep-age=0", "jsr:@raftfold/raftfold"], cwd);
     await run(["check", "."], cwd);
     assertEquals(await run(["run", "main.ts"], cwd), "2 nodes, no leader; unknown message type\n");
@@ -179,3 +179,9 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     await until(async () => (await request((leader + 1) % 3, "/raw/default/a")).text === "hello");
   });
 });
+
+function copyExampleHost(directory: string): void {
+  for (const name of ["host.ts", "host"]) {
+    cpSync(new URL(`docs/examples/${name}`, ROOT), `${directory}/${name}`, { recursive: true });
+  }
+}

@@ -25,6 +25,8 @@ import "../frameworks/apps_test.ts";
 import "../frameworks/guide_test.ts";
 import "../host/codecs_test.ts";
 import "../host/contract_test.ts";
+import "../host/example_browser_test.ts";
+import "../host/example_processes_test.ts";
 import "../host/example_test.ts";
 import "../host/fold_persists_test.ts";
 import "../installing/jsr_test.ts";

@@ -1,0 +1,53 @@
+// Stores a node's writes in IndexedDB, one record each. A transaction makes a write atomic (rule 2 of the contract for
+// hosts).
+/// <reference lib="dom" />
+import type { Storage } from "./logic.ts";
+
+const WRITES = "writes";
+
+/**
+ * Opens the database, or creates it for a new node. A missing database does not count as an empty one, because a node
+ * that has lost its votes must not come back under its old id (rule 10).
+ */
+export async function openDatabase(name: string, { isNew }: { readonly isNew: boolean }): Promise<Storage> {
+  await lockUntilUnload(name);
+  const opening = indexedDB.open(name);
+  opening.onupgradeneeded = () => {
+    if (isNew) opening.result.createObjectStore(WRITES, { autoIncrement: true });
+    else opening.transaction?.abort();
+  };
+  const database = await resultOf(opening).catch((cause) => {
+    throw new Error(`Cannot open the database ${name}. If it is lost, give this node a new id.`, { cause });
+  });
+  return {
+    stored: await resultOf(database.transaction(WRITES).objectStore(WRITES).getAll()),
+    write(json, replacesAll) {
+      // With the default durability, a transaction completes before its data is on the disk.
+      const transaction = database.transaction(WRITES, "readwrite", { durability: "strict" });
+      if (replacesAll) transaction.objectStore(WRITES).clear();
+      transaction.objectStore(WRITES).add(json);
+      return new Promise((resolve, reject) => {
+        transaction.oncomplete = () => resolve();
+        transaction.onabort = () => reject(transaction.error);
+      });
+    },
+  };
+}
+
+/** Waits until no other tab runs this node. Two tabs with one id could vote twice in a term. */
+function lockUntilUnload(name: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const hold = (): Promise<never> => {
+      resolve();
+      return new Promise(() => {}); // the browser releases the lock when the page closes
+    };
+    navigator.locks.request(name, hold).catch(reject);
+  });
+}
+
+function resultOf<A>(request: IDBRequest<A>): Promise<A> {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+}
