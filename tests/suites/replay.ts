@@ -42,6 +42,8 @@ import "../replay/message_log/groups_test.ts";
 import "../replay/message_log/guesses_test.ts";
 import "../replay/message_log/handwritten_test.ts";
 import "../replay/message_log/headers_test.ts";
+import "../replay/message_log/join_test.ts";
+import "../replay/message_log/joined_runs_test.ts";
 import "../replay/message_log/packed_events_test.ts";
 import "../replay/message_log/paper_terms_test.ts";
 import "../replay/message_log/record_test.ts";

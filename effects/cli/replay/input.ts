@@ -8,7 +8,7 @@ import { many } from "../../replay/common/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
-import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import { type FoundRecording, joiningOf } from "../../replay/open/read_recordings.ts";
 import { Disagreement, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
 import { type Reducer, type Run, RunCollector } from "../../replay/recording/run.ts";
 import { buildTimeline, buildTimelines } from "../../replay/timeline/build_timeline.ts";
@@ -38,6 +38,7 @@ export function openInput(
       pipe(
         readFiles(found, output, (count) => openFound(found, { verify, count })),
         TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
+        TE.tapIO((recordings) => () => joiningOf(recordings).forEach((line) => output.err(`note: ${line}`))),
         TE.map((recordings) => new CommandInput(found, recordings, output)),
       )
     ),

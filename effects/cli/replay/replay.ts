@@ -25,9 +25,15 @@ import {
   type NotableEvent,
 } from "../../replay/message_log/log_summary.ts";
 import { type LogSource, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
-import { describeReport, describeSkippedRules, type LogReport } from "../../replay/message_log/report.ts";
+import {
+  describeJoining,
+  describeReport,
+  describeSkippedRules,
+  type Joining,
+  type LogReport,
+} from "../../replay/message_log/report.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
-import { foreignLogsIn } from "../../replay/open/log_files.ts";
+import { messageLogsIn } from "../../replay/open/log_files.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import { describePlace } from "../../replay/recording/record.ts";
@@ -84,7 +90,7 @@ async function reportSkippedLogs(
 ): Promise<void> {
   const read = new Set(found.flatMap(({ files }) => files));
   for (const path of paths.filter((path) => !read.has(path))) {
-    for (const log of await foreignLogsIn(path, 0)) {
+    for (const log of await messageLogsIn(path, 0)) {
       if (!read.has(log)) output.err(`warning: ${log} is in another format and was not checked. Replay it separately.`);
     }
   }
@@ -214,6 +220,7 @@ interface FoldedLog {
   /** Whether a program wrote the log. Its many lines are better read with `explain` or `view`. */
   readonly isRecorded: boolean;
   readonly report: LogReport;
+  readonly joining: Joining;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
   /** The nodes that received a message, as the log names them. */
@@ -248,7 +255,8 @@ function replayLogs(
       } else {
         // The totals count the reducer's steps, which say nothing about another implementation.
         const totals = logs.some(({ report }) => report.isIllustration) ? [] : describeSummary(total, seconds);
-        for (const line of [...logs.flatMap(formatLog), ...totals]) output.out(line);
+        const joining = describeJoining(logs.map(({ joining }) => joining));
+        for (const line of [...joining, ...logs.flatMap(formatLog), ...totals]) output.out(line);
       }
       return violations.length > 0 || logs.some(({ story }) => story.objections.count > 0) ? 1 : 0;
     }),
@@ -284,10 +292,9 @@ async function foldFiles(
     },
   }));
   const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
-  const logs = await replayFiles(sources, () => {
-    const { active, story } = folds[folds.push({ story: new LogSummary(), active: new Set() }) - 1];
+  const logs = await replayFiles(sources, (lines) => {
+    const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
     return {
-      step,
       onEvent: (event, steps, isExact) => {
         if (event.line !== latestLine && ++checkedLines % LINES_PER_UPDATE === 0) showProgress();
         latestLine = event.line;
@@ -296,8 +303,8 @@ async function foldFiles(
         for (const step of steps) story.take(step, isExact);
       },
     };
-  });
-  return logs.map(({ isRecorded, nodes: all, report, story: { groups, names } }, i) => {
+  }, { step });
+  return logs.map(({ isRecorded, joining, nodes: all, report, story: { groups, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration
       ? new Set(
@@ -312,7 +319,7 @@ async function foldFiles(
       : sorted.length > MAX_LISTED_NODES
       ? many(sorted.length, "node")
       : names.inText(nodesInWords(sorted));
-    return { name: report.file, isRecorded, story: folds[i].story, report, nodes, receivers };
+    return { name: report.file, isRecorded, joining, story: folds[i].story, report, nodes, receivers };
   });
 }
 
@@ -325,9 +332,7 @@ function formatLog({ isRecorded, name, nodes, receivers, report, story }: Folded
   return [
     ...warnings,
     `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
-    ...describeSample(story.events),
-    ...describeSample(story.ignored),
-    ...describeSample(story.objections),
+    ...[story.events, story.ignored, story.objections].flatMap((sample) => describeSample(sample, name)),
     ...isRecorded ? [] : describeFold(story),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
     ...verdict,
@@ -345,8 +350,9 @@ function describeFold({ fold }: LogSummary): readonly string[] {
   ];
 }
 
-function describeSample({ count, first, last }: EventSample): readonly string[] {
-  const formatEvent = ({ line, node, text }: NotableEvent): string => `  line ${line}: node ${node} ${text}`;
+function describeSample({ count, first, last }: EventSample, name: string): readonly string[] {
+  const formatEvent = ({ file = name, line, node, text }: NotableEvent): string =>
+    `  ${file === name ? "line " : `${file}:`}${line}: node ${node} ${text}`;
   const between = count - first.length - last.length;
   return [
     ...first.map(formatEvent),
@@ -355,10 +361,11 @@ function describeSample({ count, first, last }: EventSample): readonly string[] 
   ];
 }
 
-function toJson({ name, nodes, report, story }: FoldedLog): object {
+function toJson({ joining, name, nodes, report, story }: FoldedLog): object {
   const { file: _file, violations: _violations, hints: _hints, ...details } = report;
   return {
     name,
+    ...joining.isJoined && { joined: joining.files },
     ...details,
     summary: summaryToJson(story.summary),
     nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({ id, role, term, commit, last })),

@@ -81,6 +81,8 @@ export interface GroupOptions extends ReplayHooks {
     /** Whether a program wrote the log. */
     readonly isRecorded: boolean;
     readonly isStartAssumed: boolean;
+    /** Whether the events of several processes were merged by cause. That marks the messages from lost endings. */
+    readonly isJoined: boolean;
     readonly disk: DiskMode;
   } | null;
   readonly names: NodeNames;
@@ -187,6 +189,10 @@ class GroupCheck implements GroupResult {
   readonly #lostTerms = new Map<number, { readonly line: number; readonly term: number }>();
   /** The highest term whose rules were relaxed for such a line. */
   #lostTerm = 0;
+  /** In a joined run, the highest term in which the log of each node has lost steps. */
+  readonly #lostStepTerms = new Map<NodeId, number>();
+  /** The latest line with a message from such a step. */
+  #unconfirmedLine = 0;
   /** Why only the rules about majorities can argue from a missing message, if that is so. */
   #followerGap: string | null = null;
   /** By line, why an acknowledgement proves nothing about its sender. */
@@ -199,7 +205,7 @@ class GroupCheck implements GroupResult {
     const { describeLine, driven, exactTerms, format, native } = options;
     this.#options = options;
     const survey = this.#survey = new Survey(describeLine);
-    survey.isKnownComplete = driven?.isComplete ?? false;
+    survey.isKnownComplete = driven?.isComplete ?? native?.isJoined ?? false;
     // A default log has little but elections, and a survey of each would only confirm that it is partial.
     if (FORMATS[format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
     const voters = this.#surveyEvents(events);
@@ -234,6 +240,7 @@ class GroupCheck implements GroupResult {
       ...native,
       isComplete: () => this.#evidence.assumptions.complete,
       receivers: survey.receivers,
+      mayBeLost: (_, line) => line === this.#unconfirmedLine,
       sends: this.#sends,
       report: (violation) => this.#report(violation),
       note: (text) => this.notes.push(text),
@@ -258,6 +265,7 @@ class GroupCheck implements GroupResult {
   #checkEvent(event: LogEvent, position: number): void {
     const { at, happened, line, node } = event;
     if (this.#reducerCheck !== null) {
+      if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
       if ("message" in happened) this.#checkDelivery(happened.message, line);
       if ("state" in happened) this.#checkRestart(happened.state, line);
       if ("state" in happened) this.#reducerCheck.started(happened.state, line);
@@ -333,7 +341,10 @@ class GroupCheck implements GroupResult {
         }
         if (at !== null && !survey.restarted.has(node)) this.#recordingEnds.set(node, line);
         hasDisks ||= happened.message.type === "Persisted";
-        survey.add(node, happened.message, line);
+        // The request may be among the lost steps too.
+        if (!event.isUnconfirmed || !happened.message.type.endsWith("Response")) {
+          survey.add(node, happened.message, line);
+        }
       } else if ("state" in happened) {
         const { configuration, log, role, term } = happened.state;
         voters ??= configuration.voters;
@@ -359,6 +370,7 @@ class GroupCheck implements GroupResult {
     }
     if (!hasDisks) this.#recordingEnds.clear();
     for (const node of resumed) this.#recordingEnds.set(node, 0);
+    if (this.#options.native?.isJoined) this.#recordingEnds.clear();
     return voters;
   }
 
@@ -522,17 +534,37 @@ class GroupCheck implements GroupResult {
   }
 
   /** A node that restarts with more than the log has given it lost the end of its recording. */
-  #checkRestart({ commit, configuration, id, log: { last } }: Node, line: number): void {
+  #checkRestart(state: Node, line: number): void {
+    const { configuration, id, term } = state;
     this.#majorities.addConfiguration(configuration);
-    const before = this.nodes.get(id);
-    if (
-      before === undefined || !this.#recordingEnds.has(id) || !this.#evidence.assumptions.complete ||
-      !this.#stepped.has(id)
-    ) return;
-    // A crash may also bring back entries that an unfinished write had replaced.
-    const hadEntry = before.log.matches(last.index, last.term) || last.term < before.log.last.term ||
-      last.index <= before.commit;
-    if (!hadEntry || commit > before.commit) this.#noteMissingInputs(id, line);
+    const before = this.#stepped.has(id) ? this.nodes.get(id) : undefined;
+    if (this.#options.native?.isJoined) {
+      // Nodes that start from stored states together are covered by what the survey lets them inherit.
+      const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
+      if (hasMore) this.#allowForLostSteps(id, term, line);
+    } else if (before !== undefined && this.#recordingEnds.has(id) && this.#evidence.assumptions.complete) {
+      if (hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
+    }
+  }
+
+  #allowForUnconfirmed(event: LogEvent): void {
+    const message = peerMessageOf(event);
+    this.#unconfirmedLine = event.line;
+    if (message === null || message.type.includes("PreVote")) return;
+    this.#allowForLostSteps(message.from, message.term, event.line);
+  }
+
+  /** The steps that a killed process did not log may have held any vote or acknowledgement up to `term`. */
+  #allowForLostSteps(node: NodeId, term: number, line: number): void {
+    const earlier = this.#lostStepTerms.get(node);
+    if (earlier !== undefined && term <= earlier) return;
+    this.#lostStepTerms.set(node, term);
+    if (this.gap === null) this.#evidence = this.#survey.creditLostMessages(this.#evidence, earlier ?? 0, term, node);
+    if (earlier !== undefined) return;
+    this.notes.push(
+      `The log of node ${node} lacks some steps, as ${this.#options.describeLine(line)} is the first to show. ` +
+        "They are assumed to be correct. To lose none when a process is killed, write each line before step returns.",
+    );
   }
 
   #noteMissingInputs(node: NodeId, line: number): void {
@@ -591,6 +623,14 @@ class GroupCheck implements GroupResult {
       ? this.#sends.describe(logged, sender, this.#options.describeLine)
       : null;
   }
+}
+
+/** Whether a restarted node has an entry or a commit index that it did not have `before`. */
+function hasMoreThan({ commit, log: { last } }: Node, before: Node): boolean {
+  // A crash may also bring back entries that an unfinished write had replaced.
+  const hadEntry = before.log.matches(last.index, last.term) || last.term < before.log.last.term ||
+    last.index <= before.commit;
+  return !hadEntry || commit > before.commit;
 }
 
 /** Decodes eraftpb's `ConfChange`: field 1 is 1 for a removal, and field 2 is the peer as a varint. */

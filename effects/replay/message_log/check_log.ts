@@ -72,13 +72,23 @@ export interface CheckedGroup extends LogGroup {
  *
  * @ignore
  */
-export interface LogStory {
+export interface LogStory extends LogLines {
   readonly groups: readonly CheckedGroup[];
   readonly names: NodeNames;
+}
+
+/**
+ * Where the lines of events are.
+ *
+ * @ignore
+ */
+export interface LogLines {
   /** The file and the line within it. */
   readonly locate: (line: number) => { readonly file: string; readonly line: number };
   /** `line 12`, or `node1.log:12` if files were merged. */
   readonly describeLine: (line: number) => string;
+  /** Whether the logs of several processes were joined. The lines of events then count the steps of the whole run. */
+  readonly isJoined: boolean;
 }
 
 export interface CheckedLog {
@@ -173,7 +183,7 @@ function checkSection(
   // A follower whose snapshot is not logged seems to acknowledge entries that it never received.
   const lacksSnapshots = hasCalls && SNAPSHOT_TEST.test(test?.name ?? "") &&
     !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(logged);
-  const gap = log.gap ?? (lacksSnapshots ? GAPS.noSnapshots : null);
+  const gap = log.gap ?? section.gap ?? (lacksSnapshots ? GAPS.noSnapshots : null);
   const driven = log.isMerged ? undefined : section.driven;
   const isOneRun = format === "raftfold" || driven !== undefined;
   const merged = log.isMerged || isOneRun ? null : mergeConcatenated(logged);

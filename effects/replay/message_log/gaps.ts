@@ -20,6 +20,7 @@ export const GAPS = {
   orphan: "a response names a request that is missing or not recognized",
   possibleDuplicate: "a follower accepts an append that it should reject, unless the response is a duplicate",
   noSnapshots: "the test takes snapshots, but no InstallSnapshot call is logged",
+  noLogOf: "there is no log of",
   mixed: "the lines of several tests are mixed",
 } as const;
 
@@ -41,6 +42,7 @@ export const REMEDIES: readonly (readonly [reason: string, remedy: string])[] = 
     "Pass the logs of all nodes together. If there are only two, print the line `raftfold: voters A B`.",
   ],
   ["no message to leader", "Pass the logs of all nodes together, and log responses as well as requests."],
+  [GAPS.noLogOf, "Pass the logs of all nodes together."],
   [GAPS.otherNames, "Give `to` the same ids as `from`, `leaderId` and `candidateId`."],
   [GAPS.onlySends, "Log each message when it arrives (in Maelstrom, --log-net-recv)."],
   [GAPS.noEntries, "Log `entries` in every append, also when it is empty."],

@@ -38,6 +38,8 @@ export interface LogEvent {
   readonly causeLine?: number | undefined;
   /** For a line that may be debug output, the forms of RPC that it resembles. */
   readonly resembles?: readonly RpcForm[] | undefined;
+  /** In a joined run, whether the message may come from steps that its sender's log has lost. */
+  readonly isUnconfirmed?: boolean | undefined;
   readonly happened:
     /** The node received a message. For the request of an RPC, the log may also show its handler's answer. */
     | { readonly message: Message; readonly reply?: Reply }

@@ -18,11 +18,14 @@ import {
   whyVoteIgnored,
 } from "../common/describe.ts";
 import { forEachSent, isFromPeer } from "../common/message_origin.ts";
+import type { LogLines } from "./check_log.ts";
 import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
 
 export interface NotableEvent {
+  /** Set if the logs of several processes were joined. */
+  readonly file?: string;
   readonly line: number;
   readonly node: NodeId;
   /** A verb phrase: `becomes leader in term 1, …`. */
@@ -66,6 +69,7 @@ const MAX_EVENTS_PER_END = 25;
 export class LogSummary {
   readonly summary: RunSummary = emptySummary();
   readonly #stepped = new Set<NodeId>();
+  readonly #joined: LogLines | null;
   readonly #events = new EventSampler();
   readonly #objections = new EventSampler();
   readonly #ignored = new EventSampler();
@@ -75,25 +79,39 @@ export class LogSummary {
   /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
   readonly #lines: LogStep[][] = [];
 
+  /** `lines` is needed only for joined logs, whose events do not have the lines of their files. */
+  constructor(lines?: LogLines) {
+    this.#joined = lines?.isJoined ? lines : null;
+  }
+
   get fold(): readonly FoldedLine[] {
-    return this.#lines.slice(0, MAX_FOLDED_LINES).map(foldLine);
+    return this.#lines.slice(0, MAX_FOLDED_LINES).map(foldLine).map(this.#located);
   }
 
   /** Elections and commits, in order. */
   get events(): EventSample {
     this.#flushCommits();
-    return this.#events;
+    return this.#sampleOf(this.#events);
   }
 
   /** The `Refused` and `Fault` effects. */
   get objections(): EventSample {
-    return this.#objections;
+    return this.#sampleOf(this.#objections);
   }
 
   /** Messages that had no effect, with the reason. */
   get ignored(): EventSample {
-    return this.#ignored;
+    return this.#sampleOf(this.#ignored);
   }
+
+  #sampleOf({ count, first, last }: EventSample): EventSample {
+    return { first: first.map(this.#located), last: last.map(this.#located), count };
+  }
+
+  readonly #located = <A extends { readonly line: number }>(one: A): A => ({
+    ...one,
+    ...this.#joined?.locate(one.line),
+  });
 
   /** Counts a node start. */
   begin({ happened, line, node }: LogEvent): void {
@@ -157,7 +175,8 @@ export class LogSummary {
   #flushCommits(): void {
     for (const [node, { first, last, line, until }] of this.#commits) {
       const text = first === last ? `commits index ${first}` : `commits indexes ${first} to ${last}`;
-      this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in line ${until}` });
+      const end = this.#joined?.describeLine(until) ?? `line ${until}`;
+      this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in ${end}` });
     }
     this.#commits.clear();
   }

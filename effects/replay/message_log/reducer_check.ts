@@ -54,7 +54,7 @@ function withoutLongScans(check: Check): Check {
 }
 
 /** A host may rewrite or create the other message types, such as snapshots. */
-const COMPARED_TYPES: ReadonlySet<string> = new Set([
+export const COMPARED_TYPES: ReadonlySet<string> = new Set([
   "RequestVote",
   "RequestVoteResponse",
   "Append",

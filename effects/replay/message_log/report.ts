@@ -1,6 +1,7 @@
 // The result of checking a message log, and its text form.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
+import { listInWords } from "../../runtime/words.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
 import { COMPLETE_LOG_RULES, type ProofLine, type SafetyRule, type SafetyViolation } from "../checks/safety/rules.ts";
 import { many } from "../common/describe.ts";
@@ -74,6 +75,15 @@ export interface LogReport {
   }[];
   /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
+}
+
+/** How the files of a report relate to the others that were read with them. */
+export interface Joining {
+  readonly files: readonly string[];
+  /** Whether they are several logs of `recordLog`, checked as one run. */
+  readonly isJoined: boolean;
+  /** Whether they lack the log of a voter. */
+  readonly isIncomplete: boolean;
 }
 
 const MAX_EXCERPT_CHARS = 320;
@@ -226,6 +236,23 @@ export function describeReport(report: LogReport): readonly Sentence[] {
     narrator,
   );
   return narrator.sentences;
+}
+
+/** Says which files were joined, and how to join those that may belong together. */
+export function describeJoining(logs: readonly Joining[]): readonly string[] {
+  const list = (files: readonly string[]): string =>
+    listInWords(
+      files.length > MAX_NAMES_SHOWN
+        ? [...files.slice(0, MAX_NAMES_SHOWN - 1), `${files.length - MAX_NAMES_SHOWN + 1} more files`]
+        : files,
+    );
+  const joined = logs.filter(({ isJoined }) => isJoined).map(({ files }) => `Joined ${list(files)} into one run.`);
+  const apart = logs.filter(({ isIncomplete }) => isIncomplete).flatMap(({ files }) => files);
+  if (logs.length === 1 || apart.length === 0) return joined.map(printable);
+  const advice = `Not joined with the other files: ${list(apart)}. Files are joined only if their messages confirm ` +
+    "each other, and a node's later file starts from its stored state. If they are one run, concatenate them, " +
+    "with each node's oldest file first, and replay the result.";
+  return [...joined, advice].map(printable);
 }
 
 /** The first violation of a log with one run, or else its hints. */

@@ -16,6 +16,8 @@ export interface LogFile {
 
 export interface FilledSection extends Omit<Section, "line"> {
   readonly events: Events;
+  /** Why deliveries are missing from this section, if that is known. */
+  readonly gap?: string;
 }
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */

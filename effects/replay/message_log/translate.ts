@@ -8,19 +8,20 @@ import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
 import { type LogSource, replayLogs } from "./read_log.ts";
-import type { LogReport } from "./report.ts";
+import type { Joining, LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
 export interface LoggedNode {
   /** The file, followed by the node if there are several. */
   readonly name: string;
-  /** Line order is the order of events. */
-  readonly sequenced: true;
+  /** Whether line order is the order of events. The times of joined logs come from clocks that must be aligned first. */
+  readonly sequenced: boolean;
   /** Whether the log has timestamps. */
   readonly timed: boolean;
   /** The result of checking the whole log. */
   readonly report: LogReport;
   readonly story: LogStory;
+  readonly joining: Joining;
   records(): Iterable<readonly PlacedRecord[]>;
 }
 
@@ -58,7 +59,7 @@ export async function translateLogs(sources: readonly LogSource[], test?: string
       },
     };
   });
-  return logs.flatMap(({ report, story }, i) => {
+  return logs.flatMap(({ joining, report, story }, i) => {
     const [{ moments, nodes }, { file }] = [collected[i], report];
     const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
@@ -70,13 +71,18 @@ export async function translateLogs(sources: readonly LogSource[], test?: string
       );
     }
     if (listed.length === 0) throw noMessagesError(file);
+    const placeOf = (line: number): OrderedPlace => {
+      const place = story.isJoined ? story.locate(line) : { file, line };
+      return { file: place.file, at: place.line, unit: "line" };
+    };
     return listed.map(([id, parts]): LoggedNode => ({
       name: nodes.size === 1 ? file : `${file}/node-${id}`,
-      sequenced: true,
+      sequenced: !story.isJoined || firstTime === null,
       timed: firstTime !== null,
       report,
       story,
-      records: () => batches(recordsWithPositions(file, parts, moments, firstTime ?? 0)),
+      joining,
+      records: () => batches(recordsWithPositions(placeOf, parts, moments, firstTime ?? 0)),
     }));
   });
 }
@@ -92,7 +98,7 @@ function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: bool
 }
 
 function* recordsWithPositions(
-  file: string,
+  placeOf: (line: number) => OrderedPlace,
   parts: readonly RunPart[],
   moments: readonly EventPosition[],
   firstTime: number,
@@ -106,11 +112,11 @@ function* recordsWithPositions(
   let [part, line] = [0, 0];
   for (const record of recordsOf(runs)) {
     if (record.type === "Segment" || record.type === "Gap") line = parts[part++].line;
-    if (record.type !== "Steps") yield { record, place: { file, at: line, unit: "line" } };
+    if (record.type !== "Steps") yield { record, place: placeOf(line) };
     else {
       const moment = moments[record.ms];
       line = moment.line;
-      const place: OrderedPlace = { file, at: line, unit: "line", order: record.ms };
+      const place: OrderedPlace = { ...placeOf(line), order: record.ms };
       yield {
         record: { ...record, ms: moment.at ?? firstTime },
         place,

@@ -5,7 +5,7 @@ import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
-import { isHeaderLine } from "../message_log/native/log_line.ts";
+import { isHeaderLine, recordedHeaderStart } from "../message_log/native/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
@@ -17,7 +17,8 @@ export async function kindOfFile(path: string): Promise<FileKind> {
 
 /** Whether a file starts with a message log header, which distinguishes it from other JSON Lines. */
 export async function hasLogHeader(path: string): Promise<boolean> {
-  return isHeaderLine(await readFirstLine(path));
+  const line = await readFirstLine(path);
+  return isHeaderLine(line) || recordedHeaderStart(line) >= 0;
 }
 
 /** The first line that is not empty. */

@@ -12,7 +12,7 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { expandPatterns, foreignLogsIn } from "./log_files.ts";
+import { expandPatterns, messageLogsIn } from "./log_files.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 
@@ -97,7 +97,7 @@ function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, reado
 async function recordingsOrLogsIn(folder: string): Promise<readonly FoundRecording[]> {
   const recordings = await recordingsIn(folder);
   if (recordings.length > 0) return recordings;
-  return (await foreignLogsIn(folder)).map((name) => ({ name, format: "log", files: [name] }));
+  return (await messageLogsIn(folder)).map((name) => ({ name, format: "log", files: [name] }));
 }
 
 /** Classifies `path`. Returns "other" if it holds no recording. */

@@ -6,6 +6,7 @@ import { describeFileError } from "../../runtime/input/file_error.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 import { ForeignReader } from "../message_log/foreign/foreign_reader.ts";
+import { recordedHeaderStart } from "../message_log/native/log_line.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -31,13 +32,16 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
   return [...new Set(found)];
 }
 
-/** The logs of other implementations in a directory, and by default in its direct subdirectories. */
-export async function foreignLogsIn(folder: string, depth = 1): Promise<readonly string[]> {
+/** The message logs of any format in a directory, and by default in its direct subdirectories. */
+export async function messageLogsIn(folder: string, depth = 1): Promise<readonly string[]> {
   const found: string[] = [];
   for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), depth).catch(() => [])) {
     const reader = new ForeignReader();
     for await (const lines of readLogLines(path)) {
-      if (!lines.some((line) => reader.take(line).length > 0 && reader.messages > 0)) continue;
+      const isEvidence = (line: string): boolean =>
+        (line.includes('"logged"') && recordedHeaderStart(line) >= 0) ||
+        (reader.take(line).length > 0 && reader.messages > 0);
+      if (!lines.some(isEvidence)) continue;
       found.push(path);
       break;
     }

@@ -49,8 +49,12 @@ export function openFound(
       attempt(async () => {
         const bytes = await sizeOf(one);
         const recordings = await readRecordings(one, FILE_READER, options);
-        // Sequenced recordings were already read completely.
-        return recordings.map((read) => ({ ...read, files: one.files, bytes: read.sequenced ? 0 : bytes }));
+        // Message logs and sequenced recordings were already read completely.
+        return recordings.map((read) => ({
+          ...read,
+          files: one.files,
+          bytes: read.sequenced || read.report ? 0 : bytes,
+        }));
       })
     ),
     TE.map((opened) => opened.flat()),

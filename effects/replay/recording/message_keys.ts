@@ -52,6 +52,14 @@ export class MessageKeys {
     return key;
   }
 
+  /** A 52-bit hash of `message`, for callers that keep a table of their own. It assigns no key. */
+  hashOf(message: PeerMessage | Persisted, self: NodeId): number {
+    const hasher = this.#hasher;
+    hasher.reset();
+    this.#hash(hasher, message, self);
+    return (hasher.high() >>> 12) * 2 ** 32 + (hasher.low() >>> 0);
+  }
+
   #hash(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {
     switch (message.type) {
       case "Append":

@@ -388,3 +388,13 @@ export function stepAtLine(timeline: Timeline, line: number): number {
   }
   return last;
 }
+
+/** The same in the timeline of joined logs, whose lines are not in order. A line without a step gets the next one. */
+export function stepAtPlace(timeline: Timeline, file: string, line: number): number {
+  let [found, foundLine] = [0, Infinity];
+  for (let number = 1; number <= timeline.length && foundLine !== line; number++) {
+    const { place } = timeline.step(number);
+    if (place.file === file && place.at >= line && place.at < foundLine) [found, foundLine] = [number, place.at];
+  }
+  return found;
+}

@@ -30,6 +30,8 @@ const LAGGING = [
 const SNAPSHOT =
   '{"to":3,"request":{"term":1,"leaderId":1,"lastIncludedIndex":2,"lastIncludedTerm":1},"response":{"term":1}}';
 const CHANGED = STORE.map((line) => line.replace("term:7 index:7", "entry_type:EntryConfChange $&"));
+const RECORDED = '{"nodes":[1,2,3],"disk":"logged"}';
+const VOTER_LOGS = [2, 3].flatMap((to) => [RECORDED, `{"type":"RequestVote","from":1,"to":${to},"term":1}`]);
 
 function edited(from: string | RegExp, to: string, lines: Lines = RUN): Lines {
   return lines.map((line) => line.replace(from, to));
@@ -95,6 +97,7 @@ function cases(): readonly (readonly [advice: string, before: Lines, after: Line
       campaign,
     ]],
     ["every message that any node receives", MESSAGES.toSpliced(2, 1), MESSAGES],
+    ["Pass the logs of all nodes together.", VOTER_LOGS, [...VOTER_LOGS, RECORDED, campaign]],
     ["as it enters Step", ["raft: 1 became leader at term 6"], STORE],
   ];
 }

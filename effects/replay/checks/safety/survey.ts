@@ -172,8 +172,11 @@ export class Survey {
     return updateTerm(held, 0, { commit: index });
   }
 
-  /** Credits the nodes with whatever lost messages of the terms after `after`, up to `upTo`, could have held. */
-  creditLostMessages(evidence: Evidence, after: number, upTo: number): Evidence {
+  /**
+   * Credits the nodes with whatever lost messages of the terms after `after`, up to `upTo`, could have held. If only one
+   * `receiver` has lost messages, the logs of the others are still known.
+   */
+  creditLostMessages(evidence: Evidence, after: number, upTo: number, receiver?: NodeId): Evidence {
     let index = 0;
     for (const [term, { lastIndex, leader }] of [...this.#terms].sort(([a], [b]) => a - b)) {
       if (term > upTo) break;
@@ -182,6 +185,7 @@ export class Survey {
       evidence = updateTerm(evidence, term, { commit: index });
       for (const node of this.nodes) {
         if (leader !== null && node !== leader) evidence = creditVote(evidence, { from: node, to: leader, term });
+        if (receiver !== undefined && node !== receiver) continue;
         // Only a later leader can have replaced the entries of a term.
         evidence = updateNode(evidence, node, term, { minPrevIndex: 0, ...term < upTo && { gotSnapshot: true } });
         evidence = creditEntries(evidence, node, index);

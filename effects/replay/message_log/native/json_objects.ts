@@ -60,6 +60,16 @@ export class JsonObjectSplitter {
     return objects;
   }
 
+  /** The line on which the object starts that is still open, or 0. */
+  get openLine(): number {
+    return this.#depth > 0 ? this.#firstLine : 0;
+  }
+
+  /** Forgets the object that is still open. */
+  discard(): void {
+    this.#depth = 0;
+  }
+
   /** Throws if an object is still open. */
   finish(): void {
     if (this.#depth > 0) throw this.#fail('the object that starts here has no closing "}"', this.#firstLine);

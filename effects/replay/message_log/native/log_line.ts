@@ -163,10 +163,21 @@ export const eventLineCodec: JsonCodec<EventLine> = struct<EventLine>("a line", 
 
 /** Whether a line is the header of a message log. */
 export function isHeaderLine(text: string): boolean {
-  return pipe(
-    E.tryCatch((): unknown => JSON.parse(text), reasonOf),
-    E.exists((line) => isObject(line) && Array.isArray(line.nodes)),
-  );
+  return headerIn(text) !== null;
+}
+
+function headerIn(text: string): Readonly<Record<string, unknown>> | null {
+  const line = E.tryCatch((): unknown => JSON.parse(text), reasonOf);
+  return E.isRight(line) && isObject(line.right) && Array.isArray(line.right.nodes) ? line.right : null;
+}
+
+/** How `recordLog` begins a header. */
+export const RECORDED_HEADER_START = '{"version":"';
+
+/** Where a header of `recordLog` begins that ends this line, or -1. It may follow half a line of a killed process. */
+export function recordedHeaderStart(text: string): number {
+  const start = Math.max(0, text.lastIndexOf(RECORDED_HEADER_START));
+  return headerIn(text.slice(start))?.disk === "logged" ? start : -1;
 }
 
 /** Parses an ISO 8601 date, as UTC unless it has an offset. `Date.parse` alone accepts "step 1" and uses local time. */

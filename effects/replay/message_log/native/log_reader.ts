@@ -6,7 +6,7 @@ import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import { listInWords } from "../../../runtime/words.ts";
 import { RecordingError } from "../../recording/record.ts";
-import { type JsonObject, JsonObjectSplitter } from "./json_objects.ts";
+import { type JsonObject, JsonObjectSplitter, objectEnd } from "./json_objects.ts";
 import type { JsonCodec } from "../../recording/json_values.ts";
 import { STATEMENT_FORMS, statementOf } from "../statements.ts";
 import { SUPPORTED_FORMATS } from "../formats.ts";
@@ -21,9 +21,11 @@ import {
   INVALID_NODES,
   MESSAGE_EXAMPLE,
   optionsInVersion,
+  RECORDED_HEADER_START,
+  recordedHeaderStart,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
-import { type BootstrapArguments, partialNodeCodec } from "./node.ts";
+import { type BootstrapArguments, type Node, partialNodeCodec } from "./node.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struct.ts";
 
@@ -36,6 +38,15 @@ const MAX_IGNORED_FIELDS = 20;
 const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
 const LOCAL_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter((type) => !isPeerType(type)));
 
+/** A header, and what the lines up to the next one show. */
+export interface LogHeader {
+  readonly line: number;
+  /** The states that it gives to its nodes. */
+  readonly states: readonly Node[];
+  /** The first state of each node that gets a message or a state in those lines. */
+  readonly starts: Map<NodeId, Node>;
+}
+
 export class LogReader implements EventReader {
   readonly format = "raftfold";
   readonly skippedLines = 0;
@@ -46,10 +57,17 @@ export class LogReader implements EventReader {
   lacksHeader = false;
   /** The unknown fields that were ignored, each with its first line. */
   readonly ignoredFields = new Map<string, number>();
+  /** A recorded log has one header for each process that wrote to the file. */
+  readonly headers: LogHeader[] = [];
+  /** The lines of a recorded log that their process did not finish, and that were ignored. */
+  readonly halfLines: number[] = [];
   readonly #file: string;
   readonly #isStrict: boolean;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
+  /** The latest line that is not blank, and its text. */
+  #lastLine = 0;
+  #lastText = "";
   /** The first line of the current object. */
   #line = 1;
   #cluster: Pick<BootstrapArguments, "options" | "voters"> | null = null;
@@ -66,6 +84,11 @@ export class LogReader implements EventReader {
     this.#file = file;
   }
 
+  /** Whether a program wrote the log, or was killed while it wrote the header. */
+  get isRecorded(): boolean {
+    return this.disk === "logged" || this.halfLines.length > 0;
+  }
+
   /** Whether the first node's initial state is a guess, because no header or state line gives it. */
   get isStartAssumed(): boolean {
     return this.#soleNode !== null;
@@ -77,12 +100,40 @@ export class LogReader implements EventReader {
     const { fields = [], happened } = statement ?? {};
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
-    const objects = this.#objects.take(text, line);
+    const objects = this.#objectsIn(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
 
   finish(): void {
+    const start = this.#lastText.slice(0, RECORDED_HEADER_START.length);
+    const isHalfHeader = this.#started.size === 0 && RECORDED_HEADER_START.startsWith(start);
+    if (this.disk === "logged" || isHalfHeader) this.#dropHalfLine();
     this.#objects.finish();
+  }
+
+  /** A killed process may leave half a line. The file then ends, or continues with the header of the next process. */
+  #objectsIn(text: string, line: number): readonly JsonObject[] {
+    const mayBeRecorded = this.disk === "logged" || this.#started.size === 0;
+    const start = mayBeRecorded && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
+    if (start >= 0) this.#dropHalfLine();
+    if (text !== "") {
+      this.#lastLine = line;
+      this.#lastText = text;
+    }
+    // After a power failure, zeros may stand for the lines that were not written.
+    if (start <= 0 || !(text.startsWith("{") || text.startsWith("\0"))) return this.#objects.take(text, line);
+    // The process may have written all but the line break, and the processes after it only a part of their headers.
+    const end = objectEnd(text.slice(0, start), 0);
+    const whole = end !== null && !text.slice(1, end).includes(RECORDED_HEADER_START) ? text.slice(0, end) : "";
+    if (whole.length < start) this.halfLines.push(line);
+    return [...this.#objects.take(whole, line), ...this.#objects.take(text.slice(start), line)];
+  }
+
+  #dropHalfLine(): void {
+    const line = this.#objects.openLine;
+    if (line === 0 || line < this.#lastLine) return;
+    this.halfLines.push(line);
+    this.#objects.discard();
   }
 
   #statedId(name: string): NodeId {
@@ -118,19 +169,27 @@ export class LogReader implements EventReader {
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
-    if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
+    const isRestart = this.disk === "logged" && isObject(value) && value.disk === "logged";
+    if (this.#started.size > 0 && !isRestart) {
+      throw this.#failure("another log begins here. Put each log in its own file");
+    }
+    this.#started.clear();
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = optionsInVersion(given, version);
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
     this.#cluster = { options, voters };
-    return nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}, null));
+    const states = nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}));
+    this.headers.push({ line: this.#line, states, starts: new Map() });
+    return states.map((state) => this.#stateEvent(state, null));
   }
 
   #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {
     if (state !== null) {
-      return [this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state, at)];
+      const started = this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state);
+      this.#noteStart(started.id, started);
+      return [this.#stateEvent(started, at)];
     }
     const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
     const [message, count] = this.#decode(id, json);
@@ -142,6 +201,7 @@ export class LogReader implements EventReader {
     if (this.#soleNode !== null && "from" in message && message.from !== this.#soleNode) {
       this.#noteMissingHeader(message.from);
     }
+    this.#noteStart(id);
     this.messages++;
     for (let i = 0; i < count; i++) events.push({ node: id, at, line: this.#line, happened: { message } });
     return events;
@@ -183,7 +243,15 @@ export class LogReader implements EventReader {
     }
     if (this.#started.size === 0) this.#soleNode = id;
     else this.#noteMissingHeader(id);
-    return this.#start(id, {}, null);
+    return this.#stateEvent(this.#start(id, {}), null);
+  }
+
+  /** A node starts in the state that the header gives it, unless a line gives it another one first. */
+  #noteStart(id: NodeId, state?: Node): void {
+    const header = this.headers.at(-1);
+    if (header === undefined || header.starts.has(id)) return;
+    const start = state ?? header.states.findLast((one) => one.id === id);
+    if (start !== undefined) header.starts.set(id, start);
   }
 
   #noteMissingHeader(id: NodeId): void {
@@ -203,12 +271,16 @@ export class LogReader implements EventReader {
     throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_EXAMPLE}`);
   }
 
-  #start(id: NodeId, state: unknown, at: number | null): LogEvent {
+  #start(id: NodeId, state: unknown): Node {
     const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
     const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     this.#started.add(id);
-    return { node: id, at, line: this.#line, happened: { state: node } };
+    return node;
+  }
+
+  #stateEvent(state: Node, at: number | null): LogEvent {
+    return { node: state.id, at, line: this.#line, happened: { state } };
   }
 
   #unwrap<A>(result: Either<string, A>): A {

@@ -17,7 +17,7 @@ export interface RecordLogOptions {
 
 /** A log that is being recorded. */
 export interface RecordedLog {
-  /** The reducer, wrapped to log each message. Use it for all nodes. */
+  /** The reducer, wrapped to log each message. Use it for all nodes of this process. */
   readonly step: (node: Node, message: Message) => Step;
   /** The lines so far; empty if the `write` option is set. */
   readonly lines: readonly string[];
@@ -26,7 +26,8 @@ export interface RecordedLog {
 }
 
 /**
- * Creates a message log. Call its `step` instead of the core's.
+ * Creates a message log. Call its `step` instead of the core's. If the nodes are separate processes, give each its own
+ * log, and append it to one file per node. `replay` checks a directory of such files as one run.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

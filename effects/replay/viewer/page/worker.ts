@@ -13,6 +13,7 @@ import {
   buildLoggedTimeline,
   type LoggedTimeline,
   stepAtLine,
+  stepAtPlace,
   storiesByTest,
   type TestStory,
 } from "../../timeline/logged_timeline.ts";
@@ -29,6 +30,8 @@ import { describeFiles, sourcesOf } from "./sources.ts";
 const timelines: Timeline[] = [];
 let live = false;
 let report: LogReport | undefined;
+/** Whether the report is about the joined logs of several processes. */
+let isJoined = false;
 /** Set for another implementation's log. */
 let foreign: ForeignLog | null = null;
 
@@ -130,6 +133,7 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   try {
     const sources = await sourcesOf(served.sources, read, share, localFiles);
     report = sources[0]?.report;
+    isJoined = sources[0]?.story?.isJoined ?? false;
     const log = foreignLogOf(sources);
     foreign = null;
     if (log !== null) {
@@ -251,7 +255,11 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
     names: nodes.map((id) => inText(String(id))),
     source: foreign !== null && branch === 0 ? "log" : report?.isIllustration ? "illustration" : "reducer",
     safety: branch === 0 && report !== undefined
-      ? linkSafetyReport(report, foreign?.timeline.stepAt ?? ((_, line) => stepAtLine(timeline, line)))
+      ? linkSafetyReport(
+        report,
+        foreign?.timeline.stepAt ??
+          ((file, line) => isJoined ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line)),
+      )
       : null,
     ...isWhole && branch === 0 && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS,
   };

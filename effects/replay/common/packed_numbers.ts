@@ -1,0 +1,86 @@
+// A list of numbers that takes one or two bytes for each, if neighbors are close to each other.
+//
+// Each block of values stores their distances from its lowest one, in as many bytes as the largest distance needs. The
+// bytes are outside the heap, which V8 lets grow to a multiple of its live objects.
+
+const BLOCK_BITS = 8;
+const BLOCK_VALUES = 1 << BLOCK_BITS;
+
+/** Chunks double in size up to this limit, so that a short list stays small. */
+const MAX_CHUNK_BYTES = 1 << 18;
+
+/** The bytes per value. With 0, all values of the block are equal. With 8, they are stored as they are. */
+type Width = 0 | 1 | 2 | 4 | 8;
+
+/** An append-only list. */
+export class PackedNumbers {
+  length = 0;
+  /** The values of the block that is not full yet. */
+  readonly #open: number[] = [];
+  /** By block: its lowest value, its chunk, and its offset in that chunk times 16 plus its width. */
+  readonly #bases: number[] = [];
+  readonly #chunks: DataView[] = [];
+  readonly #places: number[] = [];
+  #chunk: DataView = new DataView(new ArrayBuffer(0));
+  #usedBytes = 0;
+
+  push(value: number): void {
+    this.#open[this.length++ % BLOCK_VALUES] = value;
+    if (this.length % BLOCK_VALUES === 0) this.#closeBlock();
+  }
+
+  /** `index` must be below the length. */
+  get(index: number): number {
+    const block = index >>> BLOCK_BITS;
+    const position = index & (BLOCK_VALUES - 1);
+    if (block === this.#bases.length) return this.#open[position];
+    const place = this.#places[block];
+    const width = place & 15;
+    const base = this.#bases[block];
+    if (width === 0) return base;
+    const chunk = this.#chunks[block];
+    const offset = (place >>> 4) + position * width;
+    if (width === 1) return base + chunk.getUint8(offset);
+    if (width === 2) return base + chunk.getUint16(offset, true);
+    return width === 4 ? base + chunk.getUint32(offset, true) : chunk.getFloat64(offset, true);
+  }
+
+  #closeBlock(): void {
+    const values = this.#open;
+    let lowest = Infinity;
+    let highest = -Infinity;
+    let areIntegers = true;
+    for (const value of values) {
+      lowest = Math.min(lowest, value);
+      highest = Math.max(highest, value);
+      areIntegers &&= Number.isSafeInteger(value);
+    }
+    const width = lowest === highest ? 0 : areIntegers ? widthOf(highest - lowest) : 8;
+    const start = this.#allocate(width * BLOCK_VALUES);
+    const chunk = this.#chunk;
+    for (let i = 0; i < BLOCK_VALUES && width > 0; i++) {
+      const offset = start + i * width;
+      if (width === 1) chunk.setUint8(offset, values[i] - lowest);
+      else if (width === 2) chunk.setUint16(offset, values[i] - lowest, true);
+      else if (width === 4) chunk.setUint32(offset, values[i] - lowest, true);
+      else chunk.setFloat64(offset, values[i], true);
+    }
+    this.#bases.push(lowest);
+    this.#chunks.push(chunk);
+    this.#places.push(start * 16 + width);
+  }
+
+  /** Returns an offset in the current chunk. */
+  #allocate(bytes: number): number {
+    const size = this.#chunk.byteLength;
+    if (this.#usedBytes + bytes > size) {
+      this.#chunk = new DataView(new ArrayBuffer(Math.max(bytes, Math.min(2 * size, MAX_CHUNK_BYTES))));
+      this.#usedBytes = 0;
+    }
+    return (this.#usedBytes += bytes) - bytes;
+  }
+}
+
+function widthOf(distance: number): Width {
+  return distance < 2 ** 8 ? 1 : distance < 2 ** 16 ? 2 : distance < 2 ** 32 ? 4 : 8;
+}

@@ -1,0 +1,306 @@
+// Merges the logs of one run's processes into one order, in which every message is sent before it is received.
+//
+// A log lists only what its nodes received, but folding it shows what they sent. So a delivery waits until its sender's
+// fold has sent that message. Clocks may be skewed or missing, and decide only among the events that need not wait.
+//
+// If all logs are waiting, some message was never sent. Either a killed process lost the lines that sent it, or a host
+// made it up. The merge marks the first kind, and leaves the second for the checker to report.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import { pushTo } from "../../common/push_to.ts";
+import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { MessageKeys } from "../../recording/message_keys.ts";
+import type { Reducer } from "../../recording/run.ts";
+import { type LogEvent, peerMessageOf } from "../log_event.ts";
+import { LogFold } from "../log_fold.ts";
+import { COMPARED_TYPES } from "../reducer_check.ts";
+import type { MergedOrder } from "./merged_order.ts";
+import { dataDigestOf, isEmpty, type ProcessLog } from "./process_log.ts";
+
+/** How well the logs confirm each other. */
+export class Agreement {
+  /** The deliveries that were never sent, and that no lost ending explains. */
+  contradicted = 0;
+  /** The deliveries of messages that were sent, from the first contradiction on. */
+  confirmedSince = 0;
+  /** The appends with data that arrived as they were sent, and that arrived with other data. */
+  sameData = 0;
+  otherData = 0;
+  /** The nodes that sent messages and have no log. */
+  readonly missing = new Set<NodeId>();
+}
+
+/** Appends the events of `logs` to `order`. `successions` has the logs of each node, the oldest first. */
+export function mergeByCause(
+  logs: readonly ProcessLog[],
+  successions: ReadonlyMap<NodeId, readonly ProcessLog[]>,
+  order: MergedOrder,
+  step: Reducer | undefined,
+): Agreement {
+  return new CausalMerge(logs, successions, order, step).run();
+}
+
+/** All copies of one message. */
+interface Copies {
+  /** Whether a fold has sent it, possibly in an event that is not merged yet. */
+  isKnown: boolean;
+  dataDigest: number;
+  /** The numbers of merged events that send it, and that deliver it. */
+  sent: number;
+  delivered: number;
+}
+
+/** At least this many of the latest messages are remembered, and at most twice as many. */
+const REMEMBERED_MESSAGES = 1 << 15;
+
+class RecentMessages {
+  readonly #keys = new MessageKeys();
+  #newer = new Map<number, Copies>();
+  #older = new Map<number, Copies>();
+
+  copiesOf(message: PeerMessage): Copies {
+    const key = this.#keys.hashOf(message, message.to);
+    const known = this.#newer.get(key);
+    if (known !== undefined) return known;
+    const copies = this.#older.get(key) ?? { isKnown: false, dataDigest: 0, sent: 0, delivered: 0 };
+    if (this.#newer.size === REMEMBERED_MESSAGES) [this.#older, this.#newer] = [this.#newer, new Map()];
+    this.#newer.set(key, copies);
+    return copies;
+  }
+}
+
+/** An event that is folded, but not merged yet. */
+interface Pending {
+  readonly event: LogEvent;
+  /** The message that it delivers from a peer. */
+  readonly message: PeerMessage | null;
+  /** Set once the event is the next one of its log. */
+  copies: Copies | null;
+  readonly sends: readonly Copies[];
+  readonly after: Node | undefined;
+}
+
+/** The position of the merge in the log of one process. */
+class Cursor {
+  /** The events from the position on, as far as they are folded. */
+  readonly pending: Pending[] = [];
+  position = 0;
+  /** The time of the next event, or of the latest one that has a time. */
+  at = -Infinity;
+  /** When it last advanced. Logs take turns where their times do not decide. */
+  turn = 0;
+  /** The logs that must end before this one begins. */
+  readonly predecessors: Cursor[] = [];
+  readonly #fold: LogFold;
+
+  constructor(readonly log: ProcessLog, readonly messages: RecentMessages, step: Reducer | undefined) {
+    this.#fold = new LogFold("logged", step);
+  }
+
+  get hasEnded(): boolean {
+    return this.position === this.log.events.length;
+  }
+
+  get isFolded(): boolean {
+    return this.position + this.pending.length === this.log.events.length;
+  }
+
+  /** Folds until `count` events are pending. A node's steps depend only on its own log, so this can run ahead. */
+  foldAhead(count: number): void {
+    while (this.pending.length < count && !this.isFolded) {
+      const event = this.log.events.get(this.position + this.pending.length);
+      const sends: Copies[] = [];
+      for (const { outbox } of this.#fold.take(event)) {
+        forEachSent(outbox, (message) => {
+          if (!isFromPeer(message)) return;
+          const copies = this.messages.copiesOf(message);
+          copies.isKnown = true;
+          copies.dataDigest = dataDigestOf(message);
+          sends.push(copies);
+        });
+      }
+      const after = this.#fold.nodes.get(event.node);
+      this.pending.push({ event, message: peerMessageOf(event), copies: null, sends, after });
+    }
+  }
+}
+
+/** What the merged events show of one node. */
+interface Sender {
+  state: Node | undefined;
+  /** Its logs that have not ended. */
+  readonly remaining: ProcessLog[];
+  /** The ranges of terms in which it may have taken steps that no log has. */
+  readonly gaps: (readonly [first: number, last: number])[];
+}
+
+/** The events that need not wait go first. The others may do better by waiting for another copy of their message. */
+const READY = 0;
+const ACCEPTABLE = 1;
+const WAITING = 2;
+
+/** If all logs are waiting, their folds run this many events ahead to see which messages are still to come. */
+const LOOKAHEAD_EVENTS = 4_096;
+
+class CausalMerge {
+  readonly #order: MergedOrder;
+  readonly #messages = new RecentMessages();
+  readonly #senders = new Map<NodeId, Sender>();
+  readonly #agreement = new Agreement();
+  #running: Cursor[] = [];
+  #unstarted: readonly Cursor[];
+  #turn = 0;
+
+  constructor(
+    logs: readonly ProcessLog[],
+    successions: ReadonlyMap<NodeId, readonly ProcessLog[]>,
+    order: MergedOrder,
+    step: Reducer | undefined,
+  ) {
+    this.#order = order;
+    const earlier = new Map<ProcessLog, ProcessLog[]>();
+    for (const [id, own] of successions) {
+      own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
+      const start = own[0].starts.get(id);
+      const gaps = start === undefined || isEmpty(start) ? [] : [[0, start.term] as const];
+      this.#senders.set(id, { state: undefined, remaining: [...own], gaps });
+    }
+    const cursors = new Map(logs.map((log) => [log, new Cursor(log, this.#messages, step)]));
+    for (const [log, { predecessors }] of cursors) {
+      predecessors.push(...(earlier.get(log) ?? []).flatMap((one) => cursors.get(one) ?? []));
+    }
+    this.#unstarted = [...cursors.values()];
+  }
+
+  run(): Agreement {
+    this.#startLogs();
+    while (this.#running.length > 0) {
+      let next = this.#running[0];
+      let readiness = WAITING;
+      for (const cursor of this.#running) {
+        const own = this.#readinessOf(cursor.pending[0]);
+        if (own > readiness || (own === readiness && !isEarlier(cursor, next))) continue;
+        next = cursor;
+        readiness = own;
+      }
+      this.#advance(readiness === WAITING ? this.#breakDeadlock() : next);
+    }
+    return this.#agreement;
+  }
+
+  #startLogs(): void {
+    const due = this.#unstarted.filter(({ predecessors }) => predecessors.every(({ hasEnded }) => hasEnded));
+    // Processes that share several nodes may seem to precede each other.
+    const started = due.length + this.#running.length > 0 ? due : this.#unstarted.slice(0, 1);
+    this.#unstarted = this.#unstarted.filter((cursor) => !started.includes(cursor));
+    for (const cursor of started) {
+      // A header has no time. That of a restart waits for the time of the line after it.
+      if (cursor.predecessors.length > 0) cursor.at = cursor.log.events.at(cursor.log.starts.size)?.at ?? -Infinity;
+      this.#running.push(cursor);
+      this.#prepare(cursor);
+    }
+  }
+
+  #prepare(cursor: Cursor): void {
+    cursor.foldAhead(1);
+    const next = cursor.pending[0];
+    cursor.at = next.event.at ?? cursor.at;
+    if (next.message !== null) next.copies = this.#messages.copiesOf(next.message);
+  }
+
+  #readinessOf({ copies, message }: Pending): number {
+    if (message === null || copies === null || copies.sent > copies.delivered) return READY;
+    const sender = this.#senders.get(message.from);
+    if (sender === undefined) return READY;
+    return copies.sent > 0 || sender.remaining.length === 0 || hasSnapshot(sender, message) ? ACCEPTABLE : WAITING;
+  }
+
+  /** Chooses the delivery that has least to gain from waiting. The choice must never blame a correct host. */
+  #breakDeadlock(): Cursor {
+    for (const cursor of [...this.#running, ...this.#unstarted]) {
+      if (cursor.predecessors.every(({ isFolded }) => isFolded)) cursor.foldAhead(LOOKAHEAD_EVENTS);
+    }
+    // A message may have been forgotten during a long wait, and sent since.
+    for (const cursor of this.#running) this.#prepare(cursor);
+    const rankOf = ({ pending: [next] }: Cursor): number => {
+      const { copies, message } = next;
+      if (message === null || this.#readinessOf(next) !== WAITING) return 0;
+      return (this.#mayBeLost(message) ? 1 : isCompared(message) ? 5 : 3) + Number(copies?.isKnown);
+    };
+    const termOf = ({ pending: [{ message }] }: Cursor): number => message?.term ?? 0;
+    return this.#running.reduce((a, b) => {
+      const difference = rankOf(b) - rankOf(a) || termOf(b) - termOf(a);
+      return difference < 0 || (difference === 0 && isEarlier(b, a)) ? b : a;
+    });
+  }
+
+  #mayBeLost({ from, term, type }: PeerMessage): boolean {
+    // A pre-vote has a future term, and a forwarded request may have none.
+    const hasOwnTerm = term > 0 && !type.includes("PreVote");
+    return this.#senders.get(from)?.gaps.some(([first, last]) => !hasOwnTerm || (first <= term && term <= last)) ??
+      false;
+  }
+
+  #advance(cursor: Cursor): void {
+    const { after, copies, event, message, sends } = cursor.pending[0];
+    const isUnconfirmed = message !== null && copies !== null && this.#deliver(message, copies);
+    this.#order.push(cursor.log, cursor.position++, isUnconfirmed);
+    cursor.pending.shift();
+    cursor.turn = ++this.#turn;
+    for (const one of sends) one.sent++;
+    const sender = this.#senders.get(event.node);
+    if (sender !== undefined) sender.state = after;
+    if (cursor.hasEnded) this.#endLog(cursor);
+    else this.#prepare(cursor);
+  }
+
+  /** Returns whether the message was not sent so far, through no fault of the host. */
+  #deliver(message: PeerMessage, copies: Copies): boolean {
+    const agreement = this.#agreement;
+    const sender = this.#senders.get(message.from);
+    if (sender === undefined) {
+      agreement.missing.add(message.from);
+      return false;
+    }
+    if (copies.sent > 0) {
+      copies.delivered = Math.min(copies.delivered + 1, copies.sent);
+      if (agreement.contradicted > 0) agreement.confirmedSince++;
+      if (copies.dataDigest !== 0) agreement[copies.dataDigest === dataDigestOf(message) ? "sameData" : "otherData"]++;
+      return false;
+    }
+    if (hasSnapshot(sender, message)) return false;
+    if (this.#mayBeLost(message)) return true;
+    if (isCompared(message)) agreement.contradicted++;
+    return false;
+  }
+
+  #endLog(cursor: Cursor): void {
+    for (const id of cursor.log.starts.keys()) {
+      const sender = this.#senders.get(id);
+      if (sender === undefined) continue;
+      sender.remaining.splice(sender.remaining.indexOf(cursor.log), 1);
+      // A node stores its term before it sends a message in it, unless its host is one that loses terms.
+      const restartTerm = sender.remaining.at(0)?.starts.get(id)?.term ?? Infinity;
+      const term = sender.state?.term ?? 0;
+      sender.gaps.push([term, restartTerm < term ? Infinity : restartTerm]);
+    }
+    this.#running = this.#running.filter((one) => one !== cursor);
+    this.#startLogs();
+  }
+}
+
+function isEarlier(a: Cursor, b: Cursor): boolean {
+  return a.at < b.at || (a.at === b.at && a.turn <= b.turn);
+}
+
+/** Whether the message must be one that its sender's reducer produced, or else follow from its state. */
+function isCompared({ type }: PeerMessage): boolean {
+  return COMPARED_TYPES.has(type) || type === "InstallSnapshot";
+}
+
+/** A host may send another snapshot than the reducer names, but only one that its leader has committed. */
+function hasSnapshot({ state }: Sender, message: PeerMessage): boolean {
+  if (message.type !== "InstallSnapshot" || state === undefined) return false;
+  return state.term === message.term && state.role === "leader" && state.commit >= message.snapshot.index;
+}

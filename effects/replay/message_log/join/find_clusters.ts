@@ -1,0 +1,227 @@
+// Decides which processes belong to one run, and in which order the processes of each node ran.
+//
+// A log has no identity of its cluster, and separate runs use the same ids and begin with the same messages. Joining two
+// of them would show two leaders in one term. So only a message that exactly one file sent ties two logs together, and
+// logs that could belong to either of two runs stay apart.
+import type { NodeId } from "../../../../core/entry.ts";
+import { groupBy } from "../../../runtime/group_by.ts";
+import { entriesMatch } from "../../checks/invariants/entries.ts";
+import { isJustStarted } from "../hints/host/watcher.ts";
+import { isSameState } from "../native/log_writer.ts";
+import type { Life, Outline } from "./outline.ts";
+import { isEmpty } from "./process_log.ts";
+
+/** Processes that are taken for one run. */
+export type Cluster = readonly Outline[];
+
+export interface FoundCluster {
+  /** The processes that their files tie together. They remain if the whole cluster turns out to be wrong. */
+  readonly parts: readonly Cluster[];
+  /** Whether some node begins anew in two logs, so that there may be several runs. */
+  readonly hasRivals: boolean;
+}
+
+export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
+  const parts = partsOf(outlines);
+  const clusters = new Clusters(parts);
+  const hasRivals = parts.some((part, i) => parts.slice(0, i).some((other) => countRivals(part, other) > 0));
+  const entangled: Outline[] = [];
+  for (const [a, b] of tiesOf(outlines, new Clusters(parts))) {
+    if (clusters.of(a) === clusters.of(b)) continue;
+    const rivals = countRivals(clusters.of(a), clusters.of(b));
+    if (rivals === 0) clusters.unite(a, b);
+    // One node may have restarted empty. If more have two beginnings, a message has passed between two runs.
+    if (rivals > 1) entangled.push(a, b);
+  }
+  // If all nodes restart together, only their stored states tie the new processes to the old ones.
+  for (let count = Infinity; !hasRivals && clusters.all.length < count;) {
+    count = clusters.all.length;
+    for (const [a] of clusters.all) {
+      for (const [b] of clusters.all) {
+        if (clusters.of(a) !== clusters.of(b) && areConsecutive(clusters.of(a), clusters.of(b))) clusters.unite(a, b);
+      }
+    }
+  }
+  return clusters.all.flatMap((cluster) => {
+    const own = parts.filter(([first]) => clusters.of(first) === cluster);
+    const isDoubtful = hasRivals && (entangled.some((one) => clusters.of(one) === cluster) || !fitTogether(own));
+    return isDoubtful ? own.map((part) => ({ parts: [part], hasRivals })) : [{ parts: own, hasRivals }];
+  });
+}
+
+/** Disjoint sets of processes. */
+class Clusters {
+  readonly #clusters = new Map<Outline, Cluster>();
+
+  constructor(clusters: readonly Cluster[]) {
+    for (const cluster of clusters) for (const one of cluster) this.#clusters.set(one, cluster);
+  }
+
+  get all(): readonly Cluster[] {
+    return [...new Set(this.#clusters.values())];
+  }
+
+  of(outline: Outline): Cluster {
+    return this.#clusters.get(outline) ?? [];
+  }
+
+  unite(a: Outline, b: Outline): void {
+    const united = [...new Set([...this.of(a), ...this.of(b)])];
+    for (const one of united) this.#clusters.set(one, united);
+  }
+}
+
+// ---- Files ----
+
+/** The processes of a file belong to one run, unless the whole cluster was created again while the files were kept. */
+function partsOf(outlines: readonly Outline[]): readonly Cluster[] {
+  const files = [...groupBy(outlines, ({ log }) => log.file).values()];
+  const chains = files.flatMap((file) => [...livesByNode(file).values()]);
+  if (!isCreatedAgain(chains)) return files;
+  const parts = new Clusters(outlines.map((one) => [one]));
+  for (const lives of chains) {
+    lives.forEach((life, i) => {
+      if (i > 0 && !beginsAnew(life, lives[0])) parts.unite(lives[i - 1].outline, life.outline);
+    });
+  }
+  return parts.all;
+}
+
+function beginsAnew(life: Life, first: Life): boolean {
+  return isEmpty(life.start) || areRivals(life, first);
+}
+
+/** Whether most nodes begin anew in their files, and none of them then hears from a node that has kept running. */
+function isCreatedAgain(chains: readonly (readonly Life[])[]): boolean {
+  const firstRun = new Set<Outline>();
+  const later: Life[] = [];
+  for (const lives of chains) {
+    const written = lives.findIndex(({ hasWritten }) => hasWritten);
+    const end = lives.findIndex((life, i) => written >= 0 && i > written && beginsAnew(life, lives[0]));
+    for (const { outline } of end < 0 ? lives : lives.slice(0, end)) firstRun.add(outline);
+    if (end >= 0) later.push(lives[end]);
+  }
+  const count = new Set(later.map(({ start }) => start.id)).size;
+  const rejoins = ({ outline: { received } }: Life): boolean => {
+    const senders = [...received.at(0)?.senders ?? []];
+    return senders.length > 0 && senders.every((one) => firstRun.has(one));
+  };
+  return count > 1 && 2 * count > later[0].start.configuration.voters.length && !later.some(rejoins);
+}
+
+// ---- Messages ----
+
+/** The pairs of processes whose messages confirm each other, those with the most messages first. */
+function tiesOf(outlines: readonly Outline[], parts: Clusters): readonly (readonly [Outline, Outline])[] {
+  const lives = livesByNode(outlines);
+  // If none of the messages from a node is in its only log, a match in the other direction is chance.
+  const denies = ({ received }: Outline, sender: Outline): boolean => {
+    const expected = received.filter(({ from }) => sender.lives.has(from) && lives.get(from)?.length === 1);
+    return expected.length > 0 && expected.every(({ senders }) => senders.size === 0);
+  };
+  return outlines
+    .flatMap((receiver) => {
+      const certain = [...new Set(receiver.received)].filter(({ senders }) =>
+        new Set([...senders].map((sender) => parts.of(sender))).size === 1
+      );
+      const bySender = groupBy(certain, ({ senders: [sender] }) => sender);
+      return [...bySender].map(([sender, { length }]) => ({ receiver, sender, length }));
+    })
+    .filter(({ receiver, sender }) => !denies(sender, receiver))
+    .sort((a, b) => b.length - a.length)
+    .map(({ receiver, sender }) => [receiver, sender]);
+}
+
+// ---- Stored states ----
+
+function livesByNode(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
+  return groupBy(cluster.flatMap(({ lives }) => [...lives.values()]), ({ start }) => start.id);
+}
+
+function compareStarts(a: Life, b: Life): number {
+  const others = b.rank;
+  return a.rank.map((value, i) => value - others[i]).find((difference) => difference !== 0) ?? 0;
+}
+
+/** Whether two lives of a node start in the same state, and neither can have stored it for the other. */
+function areRivals(a: Life, b: Life): boolean {
+  return compareStarts(a, b) === 0 && (isEmpty(a.start) || (a.hasWritten && b.hasWritten));
+}
+
+/** The number of nodes that have a life in one cluster and its rival in the other. */
+function countRivals(a: Cluster, b: Cluster): number {
+  const others = livesByNode(b);
+  return [...livesByNode(a)].filter(([id, lives]) =>
+    lives.some((life) => others.get(id)?.some((other) => areRivals(life, other)))
+  ).length;
+}
+
+/** Whether both lives have the same entry at an index. Null if one of them has compacted it. */
+function haveSameEntry({ end: { log: a } }: Life, { start: { log: b } }: Life, index: number): boolean | null {
+  if (index === 0 || !a.knows(index) || !b.knows(index)) return null;
+  return entriesMatch(a.at(index) ?? a.snapshot, b.at(index) ?? b.snapshot);
+}
+
+/** Whether a life starts with everything that the previous one had stored. */
+function keepsState(previous: Life, life: Life): boolean {
+  const { log, term } = life.start;
+  return term >= previous.storedTerm && log.lastIndex >= previous.storedIndex &&
+    haveSameEntry(previous, life, previous.storedIndex) !== false;
+}
+
+function isUnbroken(lives: readonly Life[]): boolean {
+  return lives.every((life, i) => i === 0 || keepsState(lives[i - 1], life));
+}
+
+/** Whether a life starts with a state that the previous one has shown. */
+function resumes(previous: Life, life: Life): boolean {
+  const index = Math.min(previous.end.log.lastIndex, life.start.log.lastIndex);
+  return isJustStarted(life.start)
+    ? haveSameEntry(previous, life, index) === true
+    : isSameState(previous.end, life.start);
+}
+
+/** The lives of a node that follow each other, and are in different parts. */
+function seamsOf(parts: readonly Cluster[]): readonly (readonly [previous: Life, next: Life])[] {
+  const partOf = new Map(parts.flatMap((part) => part.map((outline) => [outline, part])));
+  return [...livesInOrder(parts.flat()).values()].flatMap((lives) =>
+    lives.slice(1).map((life, i) => [lives[i], life] as const)
+  ).filter(([previous, next]) => partOf.get(previous.outline) !== partOf.get(next.outline));
+}
+
+function fitTogether(parts: readonly Cluster[]): boolean {
+  return seamsOf(parts).every(([previous, next]) => keepsState(previous, next) && resumes(previous, next));
+}
+
+function areConsecutive(a: Cluster, b: Cluster): boolean {
+  const seams = seamsOf([a, b]);
+  return seams.every(([previous, next]) => keepsState(previous, next)) &&
+    seams.some(([previous, next]) => resumes(previous, next));
+}
+
+// ---- Order ----
+
+/**
+ * The lives of each node, the oldest first. A node's own file has them in order. Other files, and their concatenation,
+ * are ordered by what the node had stored, because names and clocks can mislead. If that shows a loss, the host is at
+ * fault, and only the clock or the file can tell the order.
+ */
+export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
+  const files = groupBy(cluster, ({ log }) => log.file);
+  return new Map([...livesByNode(cluster)].map(([id, logged]) => {
+    const { file } = logged[0].outline.log;
+    const isOneFile = logged.every(({ outline }) => outline.log.file === file);
+    if (isOneFile && files.get(file)?.every(({ lives }) => lives.has(id))) return [id, logged];
+    const apparent = isOneFile ? logged : logged.toSorted((a, b) => endTimeOf(a) - endTimeOf(b));
+    const byState = apparent.toSorted((a, b) => compareStarts(a, b) || Number(a.hasWritten) - Number(b.hasWritten));
+    const isUnknown = !isOneFile && logged.some((life) => endTimeOf(life) < MIN_UNIX_MS);
+    return [id, isUnknown || isUnbroken(byState) ? byState : apparent];
+  }));
+}
+
+/** Smaller times count from the start of a process. */
+const MIN_UNIX_MS = 1e11;
+
+function endTimeOf({ outline: { log: { events } } }: Life): number {
+  return events.findLast(({ happened }) => "message" in happened)?.at ?? 0;
+}

@@ -1,0 +1,191 @@
+/** Which files of `recordLog` are checked as one run, and what the commands say about them. */
+import { assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal } from "../../../core/mod.ts";
+import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { checkLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
+import { buildTimeline } from "../../../effects/replay/mod.ts";
+import { stepAtPlace } from "../../../effects/replay/timeline/logged_timeline.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { longTest } from "../../support/long.ts";
+import { checkFiles, type Files } from "./recorded_runs.ts";
+
+/** Three nodes with instant disks. Each process appends to the file that it is started with. */
+class Processes {
+  readonly files = new Map<string, string>();
+  readonly #nodes = new Map<NodeId, { state: Node; readonly step: ReturnType<typeof recordLog>["step"] }>();
+  #network: Message[] = [];
+  #now = 0;
+
+  constructor(prefix = "") {
+    for (const id of [1, 2, 3]) this.start(id, `${prefix}n${id}`, emptyNode(id));
+  }
+
+  /** The clock of each node is an hour behind that of the previous one. */
+  start(id: NodeId, file: string, state: Node): void {
+    const write = (line: string): void => void this.files.set(file, `${this.files.get(file) ?? ""}${line}\n`);
+    const now = (): number => Date.UTC(2026, 0, 1) - id * 3_600_000 + this.#now++;
+    this.#nodes.set(id, { state, step: recordLog({ now, write }).step });
+  }
+
+  restart(id: NodeId, file: string, change: Partial<Pick<Node, "vote">> = {}): void {
+    const { commit, log, term, vote } = this.#nodes.get(id)!.state;
+    this.start(id, file, { ...emptyNode(id), commit, log, term, vote, stable: log.lastIndex, ...change });
+  }
+
+  give(id: NodeId, message: Message): this {
+    const node = this.#nodes.get(id)!;
+    const [state, outbox] = node.step(node.state, message);
+    node.state = state;
+    forEachSent(outbox, (sent) => isFromPeer(sent) ? this.#network.push(sent) : this.give(id, sent));
+    return this;
+  }
+
+  deliver(from: NodeId, to: NodeId): void {
+    const at = this.#network.findIndex((one) => isFromPeer(one) && one.from === from && one.to === to);
+    this.give(to, this.#network.splice(at, 1)[0]);
+  }
+
+  settle(): this {
+    for (let next; (next = this.#network.shift()) !== undefined;) if (isFromPeer(next)) this.give(next.to, next);
+    return this;
+  }
+
+  lead(id: NodeId, ...commands: readonly string[]): this {
+    this.give(id, { type: "Campaign" }).settle();
+    for (const command of commands) {
+      this.give(id, { type: "Propose", ticket: 1, entries: [proposal(new TextEncoder().encode(command))] }).settle();
+    }
+    return this;
+  }
+}
+
+function emptyNode(id: NodeId): Node {
+  return right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2, 3]));
+}
+
+/** Node 3 votes for node 1, restarts, and votes for node 2 in the same term. */
+function doubleVote(restart: (cluster: Processes) => void): Files {
+  const cluster = new Processes().give(1, { type: "Campaign" }).give(2, { type: "Campaign" });
+  cluster.deliver(1, 3);
+  cluster.deliver(3, 1);
+  restart(cluster);
+  cluster.deliver(2, 3);
+  return cluster.settle().files;
+}
+
+async function verdictsOf(files: Files): Promise<readonly string[]> {
+  return (await checkFiles(files)).map(({ file, violations }) => `${file}: ${violations.at(0)?.rule ?? "ok"}`);
+}
+
+Deno.test("a forgotten vote is proved from a file per node, with the file and line of both votes", async () => {
+  const files = doubleVote((cluster) => cluster.restart(3, "n3", { vote: O.none }));
+  const [{ hints, skippedRules, violations }] = await checkFiles(files);
+  const { evidence: [first], file, line, text } = violations.find(({ rule }) => rule === "two-votes")!;
+  assertEquals([first.file, file, skippedRules], ["n1", "n2", []]);
+  assertEquals([first.text, text], [
+    files.get("n1")?.split("\n")[first.line - 1],
+    files.get("n2")?.split("\n")[line - 1],
+  ]);
+  assertMatch(text, /"RequestVoteResponse","from":3,"to":2,"term":1,"granted":true/);
+  assertEquals(hints.map(({ kind }) => kind), ["host-rule-2"]);
+  const restart = hints[0].evidence.find(({ note }) => note === "the restart");
+  assertEquals([restart?.file, restart?.line], ["n3", 3]);
+  assertEquals(right(checkLog([...files.values()].join(""))).violations.map(({ rule }) => rule), ["two-votes"]);
+});
+
+Deno.test("a node's later file joins only if it starts from a stored state", async () => {
+  const stored = await verdictsOf(doubleVote((cluster) => cluster.restart(3, "a-later", { vote: O.none })));
+  assertMatch(stored.join("; "), /^a-later, n1, n2, n3: two-\w+$/);
+  const empty = await checkFiles(doubleVote((cluster) => cluster.start(3, "n3-later", emptyNode(3))));
+  assertEquals(empty.filter(({ file }) => /n3\b.*n3-later/.test(file)), []);
+});
+
+Deno.test("the stored states join the files of a cluster that restarts as a whole", async () => {
+  const cluster = new Processes().lead(1, "a");
+  for (const id of [1, 2, 3]) cluster.restart(id, `m${id}`);
+  assertEquals(await verdictsOf(cluster.lead(2, "b").files), ["m1, m2, m3, n1, n2, n3: ok"]);
+});
+
+Deno.test("separate runs stay apart, in their own files or appended to the same ones", async () => {
+  const [a, b] = [new Processes("a").lead(1, "x"), new Processes("b").lead(2, "y")];
+  assertEquals(await verdictsOf(new Map([...a.files, ...b.files])), ["an1, an2, an3: ok", "bn1, bn2, bn3: ok"]);
+  const appended = new Map([1, 2, 3].map((id) => [`n${id}`, a.files.get(`an${id}`)! + b.files.get(`bn${id}`)]));
+  const [{ leaders, notes, violations }, ...others] = await checkFiles(appended);
+  assertEquals([leaders.map(({ node, term }) => [node, term]), violations, others], [[[1, 1], [2, 1]], [], []]);
+  assertStringIncludes(notes[0], "created again");
+});
+
+Deno.test("files of runs that differ only in their commands are not joined", async () => {
+  const [a, b] = [new Processes().lead(1, "x", "y"), new Processes().lead(1, "v", "w")];
+  const mixed = new Map([...b.files, ["n1", a.files.get("n1")!]]);
+  assertEquals(await verdictsOf(mixed), ["n1: ok", "n2: ok", "n3: ok"]);
+});
+
+Deno.test("a log may stop at any byte before the header of a restart, or at its end", () => {
+  const cluster = new Processes().lead(1, "é");
+  cluster.restart(2, "later");
+  const { files } = cluster.lead(3);
+  const encoder = new TextEncoder();
+  const [own, later] = [encoder.encode(files.get("n2")), encoder.encode(files.get("later"))];
+  const peers = encoder.encode(files.get("n1")! + files.get("n3"));
+  const accent = own.indexOf(0xc3);
+  for (const end of [1, 20, own.indexOf(10), accent, accent + 1, own.length - 2, own.length - 1]) {
+    for (const next of [later, []]) {
+      const report = right(checkLog(Uint8Array.of(...peers, ...own.subarray(0, end), ...next)));
+      assertEquals(report.violations, [], `cut at ${end}`);
+      const isHalf = own[end] !== 10;
+      assertEquals(report.notes.some((note) => note.includes("unfinished line")), isHalf, `cut at ${end}`);
+    }
+  }
+});
+
+Deno.test("half a line that no header follows is an error, and so are invalid bytes in a whole line", () => {
+  const text = new Processes().lead(1, "é").files.get("n2")!;
+  const lines = text.split("\n");
+  const cut = checkLog([lines[0], lines[1].slice(0, 30), ...lines.slice(2)]);
+  assertStringIncludes(E.isLeft(cut) ? cut.left.message : "", "log:2: ");
+  const damaged = checkLog(new TextEncoder().encode(text).map((byte) => byte === 0xc3 ? 0xff : byte));
+  assertStringIncludes(E.isLeft(damaged) ? damaged.left.message : "", "not valid text");
+});
+
+Deno.test("a lost ending gets a note, and a missing file a partial check", async () => {
+  const { files } = new Processes().lead(1, "a", "b");
+  const [cut] = await checkFiles(new Map([...files, ["n1", files.get("n1")!.split("\n").slice(0, 12).join("\n")]]));
+  assertEquals([cut.file, cut.violations, cut.skippedRules], ["n1, n2, n3", [], []]);
+  assertMatch(cut.notes.join(), /The log of node 1 lacks some steps, as n[23]:\d+ is the first/);
+  files.delete("n3");
+  const [partial] = await checkFiles(files);
+  assertStringIncludes(partial.skippedRules[0].reason, "there is no log of node 3");
+});
+
+Deno.test("the steps of joined files are in causal order, and keep their places", async () => {
+  const { files } = new Processes().lead(1, "a");
+  const sources = [...files].map(([name, text]) => ({ name, open: () => [text.split("\n")] }));
+  const [{ story: { groups: [{ events }] } }] = await replayLogs(sources);
+  const types = [...events].flatMap(({ happened }) => "message" in happened ? happened.message.type : []);
+  assertLess(types.indexOf("Campaign"), types.indexOf("RequestVote"));
+  const timeline = right(await buildTimeline(await translateLogs(sources)));
+  const { cause, message, node } = timeline.step(stepAtPlace(timeline, "n3", 2));
+  assertEquals([node, message.type, cause === null], [3, "RequestVote", false]);
+});
+
+longTest("replay and explain say first which files of a directory or a pattern they joined", async () => {
+  const path = tempDirectory();
+  const files = doubleVote((cluster) => cluster.restart(3, "n3", { vote: O.none }));
+  for (const [name, text] of files) await Deno.writeTextFile(`${path}/${name}.jsonl`, text);
+  await Deno.writeTextFile(`${path}/other.jsonl`, new Processes().lead(3).files.get("n1")!);
+  const joined = `Joined ${path}/n1.jsonl, ${path}/n2.jsonl and ${path}/n3.jsonl into one run.`;
+  const replayed = await run("replay", path);
+  assertEquals([replayed.code, replayed.out.split("\n")[0]], [1, joined]);
+  assertMatch(replayed.out.split("\n")[1], /^Not joined .*other\.jsonl\. .* concatenate them/);
+  assertMatch(replayed.out, /n1\.jsonl:4: node 1 becomes leader in term 1/);
+  const explained = await run("explain", `${path}/n*.jsonl`);
+  assertStringIncludes(explained.err, joined);
+  assertMatch(explained.out, /n\d\.jsonl:\d+: violation of Raft/);
+});
