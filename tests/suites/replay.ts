@@ -63,6 +63,7 @@ import "../replay/recording/sensitivity_test.ts";
 import "../replay/recording/state_round_trip_test.ts";
 import "../replay/run/run_test.ts";
 import "../replay/safety/figure_2_test.ts";
+import "../replay/safety/long_runs_test.ts";
 import "../replay/safety/proofs_test.ts";
 import "../replay/safety/random_runs_test.ts";
 import "../replay/safety/rules_test.ts";

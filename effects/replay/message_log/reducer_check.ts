@@ -5,15 +5,16 @@
 // the replayed states may be wrong, so a conflict between nodes fails only if the messages and stated logs prove it.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
+import type { Log } from "../../../core/log.ts";
 import type { PeerMessage, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { capital } from "../../runtime/words.ts";
 import { type Check, type HostView, Violation } from "../checks/check.ts";
 import { queuesEnd } from "../checks/invariants/bounds.ts";
-import { CommittedEntries } from "../checks/invariants/committed.ts";
+import { type Commits, CommittedTerms } from "../checks/invariants/committed.ts";
 import { assertHasCommittedEntries, LEADER_COMPLETENESS } from "../checks/invariants/leaders.ts";
-import { logMatching } from "../checks/invariants/log_matching.ts";
-import { committedStays, onlyDurableIsApplied } from "../checks/invariants/monotonic.ts";
+import { logMatchingWithin } from "../checks/invariants/log_matching.ts";
+import { committedStaysIn, onlyDurableIsApplied } from "../checks/invariants/monotonic.ts";
 import { nobodyObjects } from "../checks/invariants/outboxes.ts";
 import { STEP_CHECKS } from "../checks/invariants/step_checks.ts";
 import { logWritesAreReported, ownCommitsAreImmutable } from "../checks/invariants/whole_logs.ts";
@@ -24,10 +25,10 @@ import { isNewer } from "../checks/safety/leader_logs.ts";
 import { type SafetyViolation, violation } from "../checks/safety/rules.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
 import { forEachSent, isFromPeer } from "../common/message_origin.ts";
-import { MessageKeys } from "../recording/message_keys.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { isFromLeader } from "./hints/hint.ts";
 import type { LogStep } from "./log_fold.ts";
+import { SentMessages } from "./sent_messages.ts";
 import { explainDifference } from "./message_difference.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
@@ -39,18 +40,25 @@ const APPLIED_CHECK = onlyDurableIsApplied().name;
 const WHOLE_LOG_CHECKS = [logWritesAreReported().name, ownCommitsAreImmutable().name];
 const MAX_SCANNED_ENTRIES = 1_000;
 
-/** Comparing a whole log after each append takes quadratic time, so a long one is compared only after other changes. */
+/** Comparing a whole log after each append is slow, so later in a run it is compared only after other changes. */
 function withoutLongScans(check: Check): Check {
   if (!WHOLE_LOG_CHECKS.includes(check.name)) return check;
   return {
     name: check.name,
     stepped(step, cluster) {
-      const { length, written } = step.after.log;
-      if (length <= MAX_SCANNED_ENTRIES || written.at(0)?.index !== step.before.log.lastIndex + 1) {
-        check.stepped?.(step, cluster);
-      }
+      const before = step.before.log;
+      const after = step.after.log;
+      if (before === after || (after.lastIndex > MAX_SCANNED_ENTRIES && isExtended(before, after))) return;
+      check.stepped?.(step, cluster);
     },
   };
+}
+
+/** Whether `after` has new entries at the end, directly after the very entry that ended `before`. */
+function isExtended(before: Log, after: Log): boolean {
+  const { lastIndex } = before;
+  if (after.written.at(0)?.index !== lastIndex + 1) return false;
+  return before.length === 0 || lastIndex < after.first || before.at(lastIndex) === after.at(lastIndex);
 }
 
 /** A host may rewrite or create the other message types, such as snapshots. */
@@ -106,10 +114,13 @@ function isSameKind(a: PeerMessage, b: PeerMessage): boolean {
   return a.from === b.from && a.type === b.type;
 }
 
+/** The memory for the latest entries, whose data a violation quotes. Digests stand for the earlier ones. */
+const MAX_KEPT_BYTES = 1 << 19;
+
 /** By Log Matching, the latest committed entries imply the others. Checking only these keeps elections cheap. */
 const MAX_COMMITS_CHECKED = 1_000;
 
-function newLeadersAreComplete(committed: CommittedEntries): Check {
+function newLeadersAreComplete(committed: Commits): Check {
   return {
     name: LEADER_COMPLETENESS,
     stepped({ after, before }) {
@@ -142,8 +153,7 @@ export class ReducerCheck {
   hasWrongStart = false;
   readonly #options: ReducerCheckOptions;
   readonly #hosts: HostView[] = [];
-  readonly #keys = new MessageKeys();
-  readonly #wasSent: boolean[] = [];
+  readonly #sent = new SentMessages();
   readonly #clusterChecks: readonly Check[];
   readonly #checks: Set<Check>;
   /** Election Safety over both kinds of leaders: those that the reducer elects and those that only send messages. */
@@ -164,12 +174,12 @@ export class ReducerCheck {
   #hasNoted = false;
 
   constructor(options: ReducerCheckOptions) {
-    const committed = new CommittedEntries();
+    const committed = new CommittedTerms(MAX_KEPT_BYTES);
     this.#options = options;
     this.#commits = new CommitProof(options.report);
     this.#clusterChecks = options.isStartAssumed
       ? []
-      : [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
+      : [logMatchingWithin(MAX_KEPT_BYTES), newLeadersAreComplete(committed), committedStaysIn(committed)];
     this.#checks = new Set([
       ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)).map(withoutLongScans),
       ...this.#clusterChecks,
@@ -202,7 +212,7 @@ export class ReducerCheck {
     // An omitted input may have kept the real node from timing out, or from writing the entries of its term.
     if (isElected || (message.type === "Tick" && after.term > before.term)) this.#doubtful.add(after.id);
     forEachSent(outbox, (sent) => {
-      if (COMPARED_TYPES.has(sent.type)) this.#wasSent[this.#keys.of(sent, after.id)] = true;
+      if (COMPARED_TYPES.has(sent.type) && isFromPeer(sent)) this.#sent.add(sent);
     });
     const [step, cluster] = [{ host: this.#updateHost(after), before, message, after, outbox }, { hosts: this.#hosts }];
     this.#run(line, (check) => check.stepped?.(step, cluster));
@@ -210,7 +220,7 @@ export class ReducerCheck {
 
   /** Whether the sender's reducer should have produced `logged` by now, and has not. */
   isUnsent(logged: PeerMessage): boolean {
-    return COMPARED_TYPES.has(logged.type) && !this.#wasSent[this.#keys.of(logged, logged.to)];
+    return COMPARED_TYPES.has(logged.type) && !this.#sent.has(logged);
   }
 
   /** Call before the receiver's step. */

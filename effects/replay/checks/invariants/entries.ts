@@ -1,12 +1,22 @@
 // Comparing and formatting log entries.
-import type { Entry, EntryId } from "../../../../core/entry.ts";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes, Entry, EntryId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
+import { hexadecimal, sameHash } from "../../recording/hash.ts";
+import { LeftOut, payloadHash } from "../../recording/payload.ts";
 
 /** Whether two entries have the same index, term, type and data. */
 export function isSameEntry(a: Entry, b: Entry): boolean {
   if (a === b) return true;
   if (a.index !== b.index || a.term !== b.term || a.type !== b.type) return false;
-  return a.data === b.data || equalBytes(a.data, b.data);
+  if (a.data === b.data) return true;
+  // A placeholder is filled with zeros, so only its hash shows its data.
+  if (!hasHash(a.data) && !hasHash(b.data)) return equalBytes(a.data, b.data);
+  return a.data.length === b.data.length && sameHash(payloadHash(a.data), payloadHash(b.data));
+}
+
+function hasHash(data: Bytes): boolean {
+  return data instanceof LeftOut && O.isSome(data.of);
 }
 
 /** Like `isSameEntry`, but compares only index and term if either entry has been compacted. */
@@ -16,9 +26,17 @@ export function entriesMatch(a: Entry | EntryId, b: Entry | EntryId): boolean {
   return !("data" in a && "data" in b) || isSameEntry(a, b);
 }
 
+/** Roughly the memory that an entry takes, in bytes. */
+export function footprintOf({ data }: Entry): number {
+  return 400 + data.length;
+}
+
 /** Formats an entry as `index/term type [bytes]`. */
 export function describeEntry(entry: Entry | EntryId): string {
-  return "data" in entry ? `${position(entry)} ${entry.type} [${[...entry.data]}]` : position(entry);
+  if (!("data" in entry)) return position(entry);
+  const { data, type } = entry;
+  const bytes = hasHash(data) ? `${data.length} bytes with hash ${hexadecimal(payloadHash(data))}` : [...data];
+  return `${position(entry)} ${type} [${bytes}]`;
 }
 
 /** Formats a position as `index/term`. */

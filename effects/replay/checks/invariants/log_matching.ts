@@ -1,8 +1,13 @@
 // Log Matching (§5.3).
 import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
+import { typeCode } from "../../../runtime/wire/entry.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { Hasher } from "../../recording/hash.ts";
+import { payloadHash } from "../../recording/payload.ts";
 import { type Check, violated } from "../check.ts";
-import { describeEntry, isSameEntry } from "./entries.ts";
+import { describeEntry, footprintOf, isSameEntry, position } from "./entries.ts";
+import { IndexWords } from "./index_words.ts";
 
 /** An entry that was observed in some node's log. */
 interface SeenEntry {
@@ -22,8 +27,16 @@ interface SeenEntry {
  * follows by induction. Each entry is therefore checked only when it is appended.
  */
 export function logMatching(): Check {
+  return logMatchingWithin(Infinity);
+}
+
+/** Like {@linkcode logMatching}, but replaces the entries by their digests whenever they take more than `maxBytes`. */
+export function logMatchingWithin(maxBytes: number): Check {
   const name = "Log Matching";
   const seen = new Map<number, SeenEntry>();
+  let bytes = 0;
+  /** By term. */
+  const digests = new Map<number, IndexWords>();
   return {
     name,
     started: ({ id }, { log }) => verify(id, log, log.slice(log.first, log.last.index)),
@@ -39,12 +52,41 @@ export function logMatching(): Check {
       const first = seen.get(entry.index);
       let known = first;
       while (known !== undefined && known.entry.term !== entry.term) known = known.next;
-      if (known === undefined) seen.set(entry.index, { entry, previousTerm, by, next: first });
-      else if (known.previousTerm !== previousTerm || !isSameEntry(known.entry, entry)) {
+      const digest = known === undefined ? digests.get(entry.term)?.get(entry.index) ?? 0 : 0;
+      if (digest !== 0) {
+        if (digest !== digestOf(entry, previousTerm)) {
+          const theirs = `an earlier log had another entry or predecessor at ${position(entry)}`;
+          violated(name, `${theirs}, but node ${by} has ${describeEntry(entry)} after term ${previousTerm}`);
+        }
+      } else if (known === undefined) {
+        seen.set(entry.index, { entry, previousTerm, by, next: first });
+        bytes += footprintOf(entry);
+        if (bytes > maxBytes) keepOnlyDigests();
+      } else if (known.previousTerm !== previousTerm || !isSameEntry(known.entry, entry)) {
         const theirs = `node ${known.by} has entry ${describeEntry(known.entry)} after term ${known.previousTerm}`;
         violated(name, `${theirs}, but node ${by} has ${describeEntry(entry)} after term ${previousTerm}`);
       }
       previousTerm = entry.term;
     }
   }
+
+  function keepOnlyDigests(): void {
+    for (const first of seen.values()) {
+      for (let one: SeenEntry | undefined = first; one !== undefined; one = one.next) {
+        const { entry, previousTerm } = one;
+        entryOf(digests, entry.term, () => new IndexWords()).set(entry.index, digestOf(entry, previousTerm));
+      }
+    }
+    seen.clear();
+    bytes = 0;
+  }
+}
+
+/** Never 0. A collision can hide a violation but not invent one. */
+function digestOf({ data, type }: Entry, previousTerm: number): number {
+  const hasher = new Hasher();
+  hasher.word(payloadHash(data).low);
+  hasher.word(typeCode(type));
+  hasher.number(previousTerm);
+  return hasher.low() || 1;
 }

@@ -2,7 +2,7 @@
 import type { Entry, EntryId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { type Check, type HostView, violated } from "../check.ts";
-import { type Commits, CommittedEntries } from "./committed.ts";
+import { type Commits, CommittedEntries, type CommitTracker } from "./committed.ts";
 import { describeEntry, entriesMatch, position } from "./entries.ts";
 
 /** The name of {@linkcode nothingGoesBack}. */
@@ -46,6 +46,11 @@ export const COMMITTED_STAYS = "What is committed stays";
 
 /** A committed entry is never replaced or removed in the committed part of any log (§5.3). */
 export function committedStays(committed: CommittedEntries = new CommittedEntries()): Check {
+  return committedStaysIn(committed);
+}
+
+/** Like {@linkcode committedStays}, with any store of the committed entries. */
+export function committedStaysIn(committed: CommitTracker): Check {
   return {
     name: COMMITTED_STAYS,
     started(host, node) {

@@ -1,7 +1,9 @@
 // The state of the safety checker: what the messages so far prove about each term, node and link.
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { LeftOut } from "../../recording/payload.ts";
+import { type EntryTable, NO_ENTRY_FACTS } from "./entry_table.ts";
 import { descending, EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
 import type { ProofLine, SafetyViolation } from "./rules.ts";
 
@@ -91,21 +93,11 @@ export interface TermFacts {
   /** The highest index that the leader is known to hold. */
   readonly lastIndex: number;
   /** The entries created in this term, by index. */
-  readonly entries: IntMap<EntryFacts>;
+  readonly entries: EntryTable;
   /** The highest acknowledgement that the leader may have received from each follower. */
   readonly acks: IntMap<Observed<{ readonly index: number }>>;
   /** The highest commit index of this term's leader that was already checked. */
   readonly commit: number;
-}
-
-export interface EntryFacts {
-  readonly line: number;
-  /** Null if the payload was not logged. */
-  readonly digest: number | null;
-  readonly previousTerm: number | null;
-  /** The term of the leader that first sent it. */
-  readonly sentIn: number;
-  readonly receivers: readonly NodeId[];
 }
 
 /**
@@ -143,7 +135,14 @@ export interface LinkFacts {
   readonly appends: readonly Observed<{ readonly term: number }>[];
 }
 
-const NO_TERM: TermFacts = { leader: null, base: null, lastIndex: 0, entries: EMPTY_MAP, acks: EMPTY_MAP, commit: 0 };
+const NO_TERM: TermFacts = {
+  leader: null,
+  base: null,
+  lastIndex: 0,
+  entries: NO_ENTRY_FACTS,
+  acks: EMPTY_MAP,
+  commit: 0,
+};
 const NO_NODE: NodeFacts = {
   votedFor: [],
   votesFrom: [],
@@ -273,9 +272,9 @@ export function votersLine({ line = 0 }: VoterSet): ProofLine {
   return { line, note: "the voters" };
 }
 
-/** A 32-bit hash of a payload, or null if it was not logged. A collision can hide a violation but not invent one. */
+/** A 32-bit hash of a payload, or null if the log has neither. A collision can hide a violation but not invent one. */
 export function digestOf(data: Bytes): number | null {
-  if (data instanceof LeftOut) return null;
+  if (data instanceof LeftOut) return O.isSome(data.of) ? data.of.value.low | 0 : null;
   const hasher = new Hasher();
   hasher.bytes(data);
   return hasher.low();

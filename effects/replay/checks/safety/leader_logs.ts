@@ -1,6 +1,7 @@
 // Reconstructs logs from evidence. By Log Matching, a log is determined by its last entry and by the entry after which
 // each term began.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import { entryFacts } from "./entry_table.ts";
 import { type Evidence, type Observed, type Overwrites, termFacts } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";
 
@@ -30,7 +31,7 @@ function commonPrefix(evidence: Evidence, a: EntryId | null, b: EntryId | null):
 export function leaderEntry(evidence: Evidence, term: number, index: number): EntryId | null {
   for (let i = 0; i < MAX_TERMS_SEARCHED; i++) {
     const { base, entries } = termFacts(evidence, term);
-    if (lookup(entries, index) !== undefined || (base !== null && index > base.index)) return { index, term };
+    if (entryFacts(entries, index) !== undefined || (base !== null && index > base.index)) return { index, term };
     if (base === null) return null;
     term = base.term;
   }

@@ -1,6 +1,7 @@
 // The safety rules for appends and acknowledgements (§5.3).
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../../core/message.ts";
+import { entryFacts, withEntryFacts } from "./entry_table.ts";
 import {
   answeredRequest,
   type CheckResult,
@@ -73,7 +74,7 @@ function checkEntry(
   const { base, entries } = termFacts(evidence, term);
   // One log may print a configuration change both as bytes and in words.
   const digest = isConfChange(entry) ? null : digestOf(entry.data);
-  const known = lookup(entries, index) ?? { line, digest, previousTerm, sentIn, receivers: [] };
+  const known = entryFacts(entries, index) ?? { line, digest, previousTerm, sentIn, receivers: [] };
   const conflict = differ(known.digest, digest)
     ? "different data"
     : differ(known.previousTerm, previousTerm)
@@ -96,7 +97,7 @@ function checkEntry(
   if (known.receivers.includes(receiver)) return [evidence, violations];
   const startsTerm = known.receivers.length === 0 && previousTerm !== null && previousTerm < term;
   const after = updateTerm(evidence, term, {
-    entries: insert(entries, index, { ...known, receivers: known.receivers.concat(receiver) }),
+    entries: withEntryFacts(entries, index, { ...known, receivers: known.receivers.concat(receiver) }),
     base: startsTerm ? { index: index - 1, term: previousTerm, line } : base,
   });
   return [after, violations];
@@ -152,7 +153,7 @@ export function checkAck(current: Evidence, { from, index, term, to }: AppendRes
   if (acked === null) return [evidence, []];
   const [after, missing] = findUnreceived(evidence, from, acked);
   if (missing === null) return [recordHeld(after, from, request.term, acked), []];
-  const sent = lookup(termFacts(evidence, missing.term).entries, missing.index);
+  const sent = entryFacts(termFacts(evidence, missing.term).entries, missing.index);
   return [after, [
     violation(
       "false-ack",
@@ -180,7 +181,7 @@ function findUnreceived(evidence: Evidence, node: NodeId, last: EntryId): readon
     evidence = updateNode(evidence, node, term, { verified: end.index });
     const checked = Math.max(verified, snapshotIndex, base?.index ?? end.index - 1);
     for (let index = end.index; index > checked; index--) {
-      if (!lookup(entries, index)?.receivers.includes(node)) return [evidence, { index, term }];
+      if (!entryFacts(entries, index)?.receivers.includes(node)) return [evidence, { index, term }];
     }
     end = base;
   }

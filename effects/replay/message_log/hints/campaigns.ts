@@ -1,7 +1,7 @@
 // Derives leaders, campaigns and votes from events. Logs show each of them in several ways: as a message that is sent or
 // delivered, as a node's report of its role, or as a remark.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import { type Events, type LogEvent, messageOf, type RefusalReason } from "../log_event.ts";
+import { type LogEvent, messageOf, type RefusalReason } from "../log_event.ts";
 import { isFromLeader } from "./hint.ts";
 
 /** A leader's term, with the first event that shows it. */
@@ -19,13 +19,10 @@ export function leaderOf(event: LogEvent): Reign | null {
   return leader === 0 && role !== "leader" ? null : { leader: leader || node, term, line, at };
 }
 
-/** The leaders in the order of their terms. A late message of an earlier leader begins no reign. */
-export function reignsOf(events: Events): readonly Reign[] {
-  const reigns: Reign[] = [];
-  for (const reign of events.map(leaderOf)) {
-    if (reign !== null && reign.term > (reigns.at(-1)?.term ?? 0)) reigns.push(reign);
-  }
-  return reigns;
+/** Extends a list of the leaders in the order of their terms. A late message of an earlier leader begins no reign. */
+export function addReign(reigns: Reign[], event: LogEvent): void {
+  const reign = leaderOf(event);
+  if (reign !== null && reign.term > (reigns.at(-1)?.term ?? 0)) reigns.push(reign);
 }
 
 export interface Campaign {

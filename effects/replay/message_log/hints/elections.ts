@@ -7,6 +7,7 @@ import { isFromPeer } from "../../common/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import {
+  type Finder,
   hasFailed,
   hasWaited,
   hint,
@@ -102,13 +103,17 @@ const MIN_ROUNDS_WITHOUT_RIVAL = 5;
 const TIMER_RESET_CAUSE =
   "The nodes that refuse do not campaign themselves. A refused vote request must not reset the election timer, even if it raises the term.";
 
-export function findElectionHints(group: LogGroup): readonly Hint[] {
+export function electionFinder(group: LogGroup): Finder {
   const elections = new Elections(group);
-  for (const event of group.events) elections.take(event);
-  const current = elections.diagnose(elections.outage);
-  // Operators often bring the log of an outage that has ended.
-  const ended = current.length > 0 ? null : elections.longestOutage;
-  return ended === null ? current : elections.diagnose(ended);
+  return {
+    take: (event) => elections.take(event),
+    finish() {
+      const current = elections.diagnose(elections.outage);
+      // Operators often bring the log of an outage that has ended.
+      const ended = current.length > 0 ? null : elections.longestOutage;
+      return ended === null ? current : elections.diagnose(ended);
+    },
+  };
 }
 
 function newOutage(): Outage {

@@ -2,31 +2,50 @@
 //
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
+import type { NodeId } from "../../../../core/entry.ts";
 import { FORMATS } from "../formats.ts";
-import { type Hint, isUnreadable, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
+import { type Events, type Hint, isUnreadable, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
+import { addReign, type Reign } from "./campaigns.ts";
 import { findCommitHints } from "./follower_commit.ts";
-import { findElectionHints } from "./elections.ts";
+import { electionFinder } from "./elections.ts";
 import { findHandlerHints, isHandlerHint } from "./handlers.ts";
-import { findLeaderChangeHints } from "./leader_changes.ts";
-import { findReplicationHints } from "./replication.ts";
+import { leaderChangeFinders } from "./leader_changes.ts";
+import { replicationFinders } from "./replication.ts";
 import { findComplaints, findLostDataHints } from "./self_reports.ts";
 
 const MAX_HINTS = 4;
 
+/** What a first pass finds out about a group. */
+interface Outline {
+  /** The nodes that have lines of their own. */
+  readonly logged: ReadonlySet<NodeId>;
+  readonly reigns: readonly Reign[];
+  /** Whether it has nothing but deliveries and states, like a native log. */
+  readonly isPlain: boolean;
+}
+
 /** Returns the hints for one group, most important first. */
 export function findHints(group: LogGroup): readonly Hint[] {
-  // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
-  const logged = new Set(group.events.map(({ node }) => node));
-  const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
   // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
   const events = group.events.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
-  const finders = showsAbsence(group)
-    ? [findHandlerHints, findLeaderChangeHints, findElectionHints, findReplicationHints]
-    : [];
-  const hints = [findLostDataHints, findComplaints, ...finders].flatMap((find) => find({ ...group, events, played }));
-  // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
-  if (finders.length > 0 && hints.every(({ kind }) => kind === "commit-stalled")) {
-    hints.unshift(...findCommitHints({ ...group, events }));
+  const { isPlain, logged, reigns } = outlineOf(events);
+  // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
+  const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
+  const numbered = { ...group, events, played };
+  const hints = isPlain ? [] : [...findLostDataHints(numbered), ...findComplaints(numbered)];
+  if ((isPlain || !events.some(isUnreadable)) && showsAbsence(group)) {
+    hints.push(...isPlain ? [] : findHandlerHints(numbered));
+    const finders = [
+      ...leaderChangeFinders(numbered, reigns),
+      electionFinder(numbered),
+      ...replicationFinders(numbered, reigns),
+    ];
+    events.forEach((event) => {
+      if (!isHostInput(event)) { for (const finder of finders) finder.take(event); }
+    });
+    hints.push(...finders.flatMap((finder) => finder.finish()));
+    // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
+    if (hints.every(({ kind }) => kind === "commit-stalled")) hints.unshift(...findCommitHints(numbered));
   }
   // The stall that follows from a handler's wrong answer would suggest another cause.
   return (hints.some(isHandlerHint) ? hints.filter(isHandlerHint) : hints)
@@ -37,9 +56,28 @@ export function findHints(group: LogGroup): readonly Hint[] {
     });
 }
 
-/** Whether the log can show that a message is missing. Most hints argue from one. */
+function outlineOf(events: Events): Outline {
+  const logged = new Set<NodeId>();
+  const reigns: Reign[] = [];
+  let isPlain = true;
+  events.forEach((event) => {
+    const { happened, node } = event;
+    logged.add(node);
+    if (!isHostInput(event)) addReign(reigns, event);
+    isPlain &&= "message" in happened ? happened.reply === undefined : "state" in happened;
+  });
+  return { logged, reigns, isPlain };
+}
+
+/** Whether the event is a tick or a host's report. They are half of a recorded log, and no finder reads them. */
+function isHostInput({ happened }: LogEvent): boolean {
+  if (!("message" in happened)) return false;
+  const { type } = happened.message;
+  return type === "Tick" || type === "Persisted" || type === "Applied";
+}
+
+/** Whether a log without unreadable lines can show that a message is missing. Most hints argue from one. */
 function showsAbsence({ events, format, gap }: LogGroup): boolean {
-  if (events.some(isUnreadable)) return false;
   if (!FORMATS[format].hasWholeCalls) return true;
   // Without times or complete causes, merging cannot restore the order of the nodes' messages.
   const isUnordered = gap !== null &&

@@ -3,10 +3,17 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, Message } from "../../../../core/message.ts";
 import { listInWords } from "../../../runtime/words.ts";
 import { FORMATS } from "../formats.ts";
-import type { Hint, LogGroup } from "../log_event.ts";
+import type { Hint, LogEvent, LogGroup } from "../log_event.ts";
 
 /** A line to quote and what it shows. Line 0 stands for a line that the log does not have. */
 export type Quote = readonly [line: number, note: string];
+
+/** Looks for some kinds of hints. All finders share one pass over the events, because a log can be long. */
+export interface Finder {
+  take(event: LogEvent): void;
+  /** Called once, after the last event. */
+  finish(): readonly Hint[];
+}
 
 const MAX_QUOTES = 6;
 

@@ -1,9 +1,9 @@
 // Finds leaders that are replaced although nothing failed, and leaders that do not step down.
 import type { NodeId } from "../../../../core/entry.ts";
 import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
-import { campaignOf, type Reign, reignsOf } from "./campaigns.ts";
+import { campaignOf, type Reign } from "./campaigns.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
+import { type Finder, hasFailed, hint, isDefaultLog, isFromLeader, nodesIn, type Quote } from "./hint.ts";
 
 /** Leader changes that are further apart than this, on average, are routine. */
 const MAX_MEAN_TERM_MS = 300_000;
@@ -36,19 +36,31 @@ interface EndedReign extends Reign {
   silenceRatio: number | null;
 }
 
-export function findLeaderChangeHints(group: LogGroup): readonly Hint[] {
-  if (isDefaultLog(group)) return findFrequentElections(group);
-  return [...findNeedlessCampaigns(group), ...findStaleLeaders(group)];
+export function leaderChangeFinders(group: LogGroup, reigns: readonly Reign[]): readonly Finder[] {
+  if (isDefaultLog(group)) return [frequentElectionFinder(group, reigns)];
+  return [needlessCampaignFinder(group, reigns), staleLeaderFinder(group)];
 }
 
-function followReigns({ events }: LogGroup): readonly EndedReign[] {
+function needlessCampaignFinder(group: LogGroup, starts: readonly Reign[]): Finder {
   const ending = { challenge: null, wasReachable: false, isTransferred: false, silenceRatio: null };
-  return reignsOf(events).map((start, i, all) => {
-    const reign = { ...start, contacts: new Map(), rounds: 0, hasHeartbeats: false, ...ending };
-    // The vote request to the old leader may be logged after the new leader's first append.
-    for (const event of events.slice(start.line - 1, (all[i + 2]?.line ?? Infinity) - 1)) addToReign(reign, event);
-    return reign;
-  });
+  const reigns = starts.map((start): EndedReign => ({
+    ...start,
+    contacts: new Map(),
+    rounds: 0,
+    hasHeartbeats: false,
+    ...ending,
+  }));
+  let begun = 0;
+  let isSilent = true;
+  return {
+    take(event) {
+      if (event.line === reigns.at(begun)?.line) begun++;
+      // The vote request to the old leader may be logged after the new leader's first append.
+      for (let i = Math.max(0, begun - 2); i < begun; i++) addToReign(reigns[i], event);
+      isSilent &&= !("sent" in event.happened && event.happened.sent.type === "Heartbeat");
+    },
+    finish: () => findNeedlessCampaigns(group, reigns, isSilent),
+  };
 }
 
 function addToReign(reign: EndedReign, event: LogEvent): void {
@@ -62,7 +74,9 @@ function addToReign(reign: EndedReign, event: LogEvent): void {
     reign.rounds = Math.max(reign.rounds, ++contact.count);
     reign.hasHeartbeats ||= message.type === "Heartbeat" ||
       (message.type === "Append" && message.entries.length === 0 && contact.count > 3);
-    Object.assign(contact, { line, at, round: reign.rounds });
+    contact.line = line;
+    contact.at = at;
+    contact.round = reign.rounds;
   }
   if ((campaignOf(event)?.term ?? 0) <= reign.term) return;
   if (reign.challenge === null) {
@@ -77,8 +91,9 @@ function addToReign(reign: EndedReign, event: LogEvent): void {
   reign.wasReachable ||= to === reign.leader && from !== to && term === reign.term + 1;
 }
 
-function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
-  const ended = followReigns(group).filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
+/** `isSilent` means that no line shows a heartbeat being sent. */
+function findNeedlessCampaigns(group: LogGroup, reigns: readonly EndedReign[], isSilent: boolean): readonly Hint[] {
+  const ended = reigns.filter(({ challenge, isTransferred }) => challenge !== null && !isTransferred);
   // Without times, a restart of all nodes looks the same, and tests do that up to five times in a row.
   const isTypical = (reigns: readonly EndedReign[]): boolean =>
     reigns.length >= (hasFailed(group) || reigns.every(({ silenceRatio }) => silenceRatio !== null) ? 3 : 6) &&
@@ -86,7 +101,6 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
   const deposed = ended.filter(({ wasReachable }) => wasReachable);
   const heard = deposed.filter(({ challenge, silenceRatio }) => challenge?.heard && (silenceRatio ?? 0) <= 2);
   const sendsHeartbeats = ended.some(({ hasHeartbeats }) => hasHeartbeats);
-  const isSilent = !group.events.some(({ happened }) => "sent" in happened && happened.sent.type === "Heartbeat");
   // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
   const isChronic = sendsHeartbeats && heard.length >= (hasFailed(group) ? 6 : 20) &&
     5 * heard.length >= 3 * ended.length;
@@ -118,11 +132,11 @@ function findNeedlessCampaigns(group: LogGroup): readonly Hint[] {
   return [];
 }
 
-function findStaleLeaders(group: LogGroup): readonly Hint[] {
+function staleLeaderFinder(group: LogGroup): Finder {
   const leaders = new Map<NodeId, { term: number; told: Quote | null; sent: Map<NodeId, number>; line: number }>();
-  for (const event of group.events) {
+  const take = (event: LogEvent): void => {
     const message = peerMessageOf(event);
-    if (message === null) continue;
+    if (message === null) return;
     const [{ from, term, to, type }, { line }] = [message, event];
     const [sender, receiver] = [leaders.get(from), leaders.get(to)];
     // With CheckQuorum a leader ignores vote requests, and pre-votes carry a future term.
@@ -130,40 +144,47 @@ function findStaleLeaders(group: LogGroup): readonly Hint[] {
       receiver.told ??= [line, `it receives a message of term ${term}`];
     }
     if (sender !== undefined && term > sender.term && !type.includes("PreVote")) leaders.delete(from);
-    if (!isFromLeader(message)) continue;
+    if (!isFromLeader(message)) return;
     const leader = entryOf(leaders, from, () => ({ term, told: null, sent: new Map(), line }));
-    if (leader.told === null || term !== leader.term) continue;
+    if (leader.told === null || term !== leader.term) return;
     leader.sent.set(to, (leader.sent.get(to) ?? 0) + 1);
     leader.line = line;
-  }
+  };
   // Messages that were already in flight arrive late.
   const minCount = hasFailed(group) ? 4 : 20;
-  return [...leaders].flatMap(([node, { line, sent, term, told }]) =>
-    told === null || group.played.has(node) || ![...sent.values()].some((count) => count >= minCount) ? [] : [hint(
-      "stale-leader",
-      `${nodesIn(group, node)} keeps leading term ${term} after it has seen a higher term`,
-      [told, [line, `it still acts as the leader of term ${term}`]],
-      "A node must become a follower on any message with a higher term, including a response.",
-    )]
-  );
+  const finish = (): readonly Hint[] =>
+    [...leaders].flatMap(([node, { line, sent, term, told }]) =>
+      told === null || group.played.has(node) || ![...sent.values()].some((count) => count >= minCount) ? [] : [hint(
+        "stale-leader",
+        `${nodesIn(group, node)} keeps leading term ${term} after it has seen a higher term`,
+        [told, [line, `it still acts as the leader of term ${term}`]],
+        "A node must become a follower on any message with a higher term, including a response.",
+      )]
+    );
+  return { take, finish };
 }
 
 /** A default log shows no heartbeats, only the leaders and the warnings between them. */
-function findFrequentElections(group: LogGroup): readonly Hint[] {
-  const reigns = new Map(reignsOf(group.events).map((reign) => [reign.line, reign]));
+function frequentElectionFinder(group: LogGroup, starts: readonly Reign[]): Finder {
+  const reigns = new Map(starts.map((reign) => [reign.line, reign]));
   let changes: Reign[] = [];
   let longest = changes;
   let slow = 0;
-  for (const event of group.events) {
+  const take = (event: LogEvent): void => {
     const { at, happened, line } = event;
     if ("remark" in happened && happened.remark.type === "slow") slow = line;
     // Restarts and transfers explain the elections that follow them.
     if (("status" in happened && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") changes = [];
     const [reign, first] = [reigns.get(line), changes.at(0)?.at ?? null];
-    if (reign === undefined) continue;
+    if (reign === undefined) return;
     if (at !== null && first !== null && at - first > changes.length * MAX_MEAN_TERM_MS) changes = [];
     if (changes.push(reign) > longest.length) longest = changes;
-  }
+  };
+  return { take, finish: () => describeFrequentElections(group, longest, slow) };
+}
+
+/** `slow` is the last line on which a node reports that it is slow, or 0. */
+function describeFrequentElections(group: LogGroup, longest: readonly Reign[], slow: number): readonly Hint[] {
   const quotes = longest.slice(0, 3).map((
     { leader, line, term },
   ): Quote => [line, `${nodesIn(group, leader)} leads term ${term}`]);

@@ -5,9 +5,10 @@ import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../.
 import { FORMATS } from "../formats.ts";
 import { type Hint, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
-import { reignsOf } from "./campaigns.ts";
+import type { Reign } from "./campaigns.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import {
+  type Finder,
   hasFailed,
   hasWaited,
   hint,
@@ -72,15 +73,14 @@ class Follower {
   readonly staleCommits = new Streak();
 }
 
-export function findReplicationHints(group: LogGroup): readonly Hint[] {
-  const reign = reignsOf(group.events).at(-1);
+export function replicationFinders(group: LogGroup, reigns: readonly Reign[]): readonly Finder[] {
+  const reign = reigns.at(-1);
   if (reign === undefined || group.played.has(reign.leader)) return [];
   const leader = new Leader(group, reign.leader, reign.term, reign.line);
-  for (const event of group.events) {
-    if (event.line >= reign.line) leader.take(event);
-    else leader.countEarlyResponse(event);
-  }
-  return leader.diagnose();
+  return [{
+    take: (event) => event.line >= reign.line ? leader.take(event) : leader.countEarlyResponse(event),
+    finish: () => leader.diagnose(),
+  }];
 }
 
 class Leader {
@@ -203,7 +203,10 @@ class Leader {
       if (entries.length > 0) follower.unansweredAppends.add(line);
       if (follower.isRejecting && prev.index >= follower.prev) follower.repeats.add(line);
       const reached = Math.max(follower.reached, prev.index + entries.length);
-      Object.assign(follower, { reached, prev: prev.index, appendLine: line, isRejecting: false });
+      follower.reached = reached;
+      follower.prev = prev.index;
+      follower.appendLine = line;
+      follower.isRejecting = false;
     }
     follower.wasLagging = Math.max(follower.match, follower.reached) < this.#lastIndex &&
       (message.type === "Heartbeat" || message.entries.length === 0);
@@ -212,7 +215,8 @@ class Leader {
   #takeAppendResponse({ hint, index }: AppendResponse, follower: Follower, line: number): void {
     if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
     follower.repeats.reset();
-    Object.assign(follower, { openRejection: 0, isRejecting: false });
+    follower.openRejection = 0;
+    follower.isRejecting = false;
     if (index <= follower.match) return follower.wasLagging ? follower.idle.add(line) : undefined;
     Object.assign(follower, { match: index, matchLine: line, wasLagging: false });
     follower.idle.reset();

@@ -29,6 +29,9 @@ type Report = keyof typeof REPORTS;
 /** These concern one peer of a leader, and end with its leadership. */
 const LEADER_REPORTS: readonly Report[] = ["new SnapshotAvailable", "SnapshotStatus"];
 
+/** Only the oldest unanswered request is reported, so a host that never answers need not fill the memory. */
+const MAX_OPEN_REQUESTS = 1_000;
+
 interface Request {
   readonly term: number;
   /** The index that the report must reach, or the peer that it must name. */
@@ -44,18 +47,23 @@ interface Life {
   tickLine: number;
   /** The unanswered requests, oldest first. */
   readonly open: Map<Report, Request[]>;
+  /** The kinds of report that the node has had in any of its lives. */
+  readonly given: Set<Report>;
+}
+
+interface Overdue extends Pick<Life, "given"> {
+  readonly report: Report;
+  readonly finding: Finding;
 }
 
 export class OverdueReports implements Watcher {
   readonly #lives = new Map<NodeId, Life>();
-  readonly #beforeRestarts: { readonly key: string; readonly finding: Finding }[] = [];
-  /** The kinds of report that each node has ever had, as `node report`. */
-  readonly #given = new Set<string>();
+  readonly #beforeRestarts: Overdue[] = [];
 
   started(node: Node, line: number, isResumed: boolean): void {
     const previous = this.#lives.get(node.id);
     if (previous !== undefined) this.#beforeRestarts.push(...overdueIn(previous));
-    const life: Life = { node, ticks: 0, tickLine: 0, open: new Map() };
+    const life: Life = { node, ticks: 0, tickLine: 0, open: new Map(), given: previous?.given ?? new Set() };
     this.#lives.set(node.id, life);
     if (!isResumed && node.applied < node.commit) open(life, "Applied", 0, node.commit, line);
   }
@@ -65,7 +73,7 @@ export class OverdueReports implements Watcher {
     if (life === undefined) return;
     life.node = after;
     if (message.type === "Tick") [life.ticks, life.tickLine] = [life.ticks + 1, line];
-    this.#takeReport(life, message);
+    takeReport(life, message);
     if (before.role === "leader" && after.role !== "leader") {
       // A request that is already overdue shows the mistake, whatever follows.
       this.#beforeRestarts.push(...overdueIn(life, LEADER_REPORTS));
@@ -75,38 +83,41 @@ export class OverdueReports implements Watcher {
   }
 
   finish(): readonly Finding[] {
-    const earlier = this.#beforeRestarts.filter(({ key }) => !this.#given.has(key));
+    const earlier = this.#beforeRestarts.filter(({ given, report }) => !given.has(report));
     return [...earlier, ...[...this.#lives.values()].flatMap((life) => overdueIn(life))].map(({ finding }) => finding);
   }
+}
 
-  #takeReport(life: Life, message: Message): void {
-    const close = (report: Report, isAnswered: (request: Request) => boolean): void => {
-      this.#given.add(`${life.node.id} ${report}`);
-      const requests = life.open.get(report) ?? [];
-      if (LEADER_REPORTS.includes(report)) life.open.set(report, requests.filter((one) => !isAnswered(one)));
-      else while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
-    };
-    // A host may merge reports, so each one also answers the earlier requests.
-    const closeUpTo = (report: Report, term: number, index: number): void =>
-      close(report, (one) => one.term < term || (one.term === term && one.subject <= index));
-    switch (message.type) {
-      case "Persisted":
-        return closeUpTo("Persisted", message.term, message.last.index);
-      case "Applied":
-        return closeUpTo("Applied", 0, message.index);
-      case "SnapshotAvailable":
-        close("new SnapshotAvailable", ({ subject }) => listsMember(message, subject));
-        return closeUpTo("SnapshotAvailable or SnapshotUnavailable", 0, message.index);
-      case "SnapshotUnavailable":
-        return close("SnapshotAvailable or SnapshotUnavailable", () => true);
-      case "SnapshotStatus":
-        return close("SnapshotStatus", ({ subject }) => subject === message.peer);
-      default: {
-        const report = "from" in message && message.from === message.to ? ownReportOf(message) : null;
-        if (report !== null && "from" in message) closeUpTo(report, message.term, indexOf(message));
-      }
+function takeReport(life: Life, message: Message): void {
+  switch (message.type) {
+    case "Persisted":
+      return closeUpTo(life, "Persisted", message.term, message.last.index);
+    case "Applied":
+      return closeUpTo(life, "Applied", 0, message.index);
+    case "SnapshotAvailable":
+      close(life, "new SnapshotAvailable", ({ subject }) => listsMember(message, subject));
+      return closeUpTo(life, "SnapshotAvailable or SnapshotUnavailable", 0, message.index);
+    case "SnapshotUnavailable":
+      return close(life, "SnapshotAvailable or SnapshotUnavailable", () => true);
+    case "SnapshotStatus":
+      return close(life, "SnapshotStatus", ({ subject }) => subject === message.peer);
+    default: {
+      const report = "from" in message && message.from === message.to ? ownReportOf(message) : null;
+      if (report !== null && "from" in message) closeUpTo(life, report, message.term, indexOf(message));
     }
   }
+}
+
+function close(life: Life, report: Report, isAnswered: (request: Request) => boolean): void {
+  life.given.add(report);
+  const requests = life.open.get(report) ?? [];
+  if (LEADER_REPORTS.includes(report)) life.open.set(report, requests.filter((one) => !isAnswered(one)));
+  else while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
+}
+
+/** A host may merge reports, so each one also answers the earlier requests. */
+function closeUpTo(life: Life, report: Report, term: number, index: number): void {
+  close(life, report, (one) => one.term < term || (one.term === term && one.subject <= index));
 }
 
 function takeEffect(life: Life, effect: Effect, line: number): void {
@@ -147,6 +158,7 @@ function open(life: Life, report: Report, term: number, subject: number, line: n
     request = { ...last, subject };
     requests.pop();
   }
+  if (requests.length === MAX_OPEN_REQUESTS) requests.pop();
   requests.push(request);
 }
 
@@ -164,9 +176,9 @@ function indexOf(message: PeerMessage): number {
 }
 
 function overdueIn(
-  { node, open, tickLine, ticks }: Life,
+  { given, node, open, tickLine, ticks }: Life,
   among: readonly Report[] = [...open.keys()],
-): readonly { readonly key: string; readonly finding: Finding }[] {
+): readonly Overdue[] {
   // Such a host knows that it is late, and has told the node.
   if (node.election.status.stalled || node.election.status.corrupt) return [];
   return among.flatMap((report) => {
@@ -179,6 +191,6 @@ function overdueIn(
       tickLine,
       "the node still waits",
     ]] as const;
-    return [{ key: `${node.id} ${report}`, finding: { breach, message, quotes, since: oldest.line } }];
+    return [{ given, report, finding: { breach, message, quotes, since: oldest.line } }];
   });
 }

@@ -3,12 +3,14 @@
 // A host declares a write durable, and all earlier ones, by delivering a message of its `then`. Any later write may or
 // may not have survived.
 import * as O from "fp-ts/lib/Option.js";
-import { type NodeId, sameId } from "../../../../../core/entry.ts";
+import { type EntryId, type NodeId, sameId } from "../../../../../core/entry.ts";
 import type { Log } from "../../../../../core/log.ts";
 import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Persist } from "../../../../../core/outbox.ts";
+import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
 import { entryOf } from "../../../common/entry_of.ts";
+import { Hasher, hashHeader } from "../../../recording/hash.ts";
 import type { Breach } from "./contract.ts";
 import type { Finding, HostStep, Watcher } from "./watcher.ts";
 
@@ -22,40 +24,78 @@ interface Stored {
   readonly lastIndex: number;
 }
 
-/** One node between two starts. */
+/** At least this many of the latest messages are remembered with the write that they wait for. */
+const MIN_AWAITED = 10_000;
+
+/** One node between two starts. It keeps no log, because a long run may have many restarts. */
 class Life {
+  readonly start: Pick<Node, "commit" | "id" | "term" | "vote"> & { readonly lastIndex: number };
+  /** The first entry at the start whose term differs from that in the previous life, and the first whose term falls. */
+  readonly changed: EntryId | null;
+  readonly misplaced: EntryId | null;
   latest: Stored;
   durable: Stored;
   /** The line that shows that `durable` is. */
   proofLine = 0;
-  log: Log;
   /** The writes that replace entries, each with the highest index that it keeps. */
   readonly overwrites: { readonly line: number; readonly kept: number }[] = [];
   /** Whether the host has reported that it repaired the log before this start. */
   isRepaired = false;
 
-  constructor(readonly start: Node, readonly line: number, readonly isResumed: boolean) {
-    this.log = start.log;
-    this.latest = this.durable = storedIn(this, start, line);
+  constructor(node: Node, previous: Log | undefined, readonly line: number, readonly isResumed: boolean) {
+    const { commit, id, log, term, vote } = node;
+    this.start = { commit, id, term, vote, lastIndex: log.lastIndex };
+    this.changed = firstEntry(
+      log,
+      ({ index, term }) => previous?.knows(index) === true && !previous.matches(index, term),
+    );
+    this.misplaced = firstEntry(log, ({ index, term }) => term < log.termAt(index - 1));
+    this.latest = this.durable = storedIn(this, node, line);
+  }
+}
+
+/**
+ * By kind and index, the write that each message waits for. Null once that is known to be durable, if equal messages
+ * from before and after a restart may be confused, or if the message may have been forgotten.
+ */
+class AwaitedWrites {
+  #latest = new Map<number, Map<number, Stored | null>>();
+  #earlier = new Map<number, Map<number, Stored | null>>();
+  #updates = 0;
+  /** By kind, the highest index that was forgotten. */
+  readonly #forgotten = new Map<number, number>();
+
+  get(kind: number, index: number): Stored | null | undefined {
+    const latest = this.#latest.get(kind)?.get(index);
+    const known = latest === undefined ? this.#earlier.get(kind)?.get(index) : latest;
+    return known === undefined && index <= (this.#forgotten.get(kind) ?? -1) ? null : known;
+  }
+
+  set(kind: number, index: number, stored: Stored | null): void {
+    entryOf(this.#latest, kind, () => new Map()).set(index, stored);
+    if (++this.#updates < MIN_AWAITED) return;
+    for (const [kind, slots] of this.#earlier) {
+      this.#forgotten.set(kind, Math.max(this.#forgotten.get(kind) ?? -1, ...slots.keys()));
+    }
+    [this.#earlier, this.#latest, this.#updates] = [this.#latest, new Map(), 0];
   }
 }
 
 export class Restarts implements Watcher {
   readonly #lives = new Map<NodeId, Life[]>();
-  /**
-   * By kind and index, the write that each message waits for. Null once that is known to be durable, or if equal
-   * messages from before and after a restart may be confused.
-   */
-  readonly #awaited = new Map<string, Map<number, Stored | null>>();
+  readonly #logs = new Map<NodeId, Log>();
+  readonly #awaited = new AwaitedWrites();
+  readonly #hasher = new Hasher();
 
   started(node: Node, line: number, isResumed: boolean): void {
-    entryOf(this.#lives, node.id, () => []).push(new Life(node, line, isResumed));
+    entryOf(this.#lives, node.id, () => []).push(new Life(node, this.#logs.get(node.id), line, isResumed));
+    this.#logs.set(node.id, node.log);
   }
 
   stepped({ after, before, line, message, outbox }: HostStep): void {
     const life = this.#lives.get(after.id)?.at(-1);
     if (life === undefined) return;
-    life.log = after.log;
+    if (after.log !== before.log) this.#logs.set(after.id, after.log);
     life.isRepaired ||= message.type === "EntriesLost";
     this.#withSlot(message, after.id, (stored) => {
       if (stored === undefined || stored === null) return stored;
@@ -91,16 +131,24 @@ export class Restarts implements Watcher {
     update: (known: Stored | null | undefined) => Stored | null | undefined,
   ): void {
     const index = promisedIndexOf(message);
-    if (index === null || !("term" in message)) return;
-    const kind = message.type === "Persisted"
-      ? `${node} ${message.term} ${message.last.term}`
-      : "from" in message
-      ? `${message.from} ${message.to} ${message.type} ${message.term}`
-      : "";
-    const slots = entryOf(this.#awaited, kind, () => new Map());
-    const stored = update(slots.get(index));
+    if (index === null) return;
+    const kind = this.#kindOf(message, node);
+    const known = this.#awaited.get(kind, index);
+    const stored = update(known) ?? null;
     // A message that the log has not produced is in flight from before its first line, or from lost steps.
-    slots.set(index, stored ?? null);
+    if (stored !== known) this.#awaited.set(kind, index, stored);
+  }
+
+  /** Identifies a message apart from its index. Building a string would cost more than the reducer's step. */
+  #kindOf(message: Message, node: NodeId): number {
+    const hasher = this.#hasher;
+    hasher.reset();
+    if (message.type === "Persisted") {
+      hasher.number(node);
+      hasher.number(message.term);
+      hasher.number(message.last.term);
+    } else if ("from" in message) hashHeader(hasher, MESSAGE_TYPES.code(message.type), message);
+    return hasher.low();
   }
 }
 
@@ -118,14 +166,20 @@ function promisedIndexOf(message: Message): number | null {
   }
 }
 
+function firstEntry(log: Log, test: (entry: EntryId) => boolean): EntryId | null {
+  for (let index = log.first; index <= log.lastIndex; index++) if (test(log.at(index))) return log.idAt(index);
+  return null;
+}
+
 function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): Stored {
   return { life, line, term, vote, commit, lastIndex: log.lastIndex };
 }
 
-function lossBetween(previous: Life, { isRepaired, isResumed, line, start }: Life): Finding | null {
+function lossBetween(previous: Life, life: Life): Finding | null {
+  const { changed, isRepaired, isResumed, line, misplaced, start } = life;
   const { durable, proofLine } = previous;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
-  const { commit, id, log, term, vote } = start;
+  const { commit, id, lastIndex, term, vote } = start;
   const finding = (breach: Breach, text: string): Finding => ({
     breach,
     message: `node ${id} restarts ${text}`,
@@ -139,24 +193,23 @@ function lossBetween(previous: Life, { isRepaired, isResumed, line, start }: Lif
     (lowest, one) => one.line > durable.line ? Math.min(lowest, one.kept) : lowest,
     durable.lastIndex,
   );
-  if (term === 0 && log.lastIndex === 0 && kept > 0) {
+  if (term === 0 && lastIndex === 0 && kept > 0) {
     return finding("restart", `empty, but had stored term ${durable.term} and entries up to index ${kept}`);
   }
   if (term < durable.term) return finding("hardState", `in term ${term}, but had stored term ${durable.term}`);
   if (term === durable.term && O.isSome(durable.vote) && !sameId(vote, durable.vote)) {
     return finding("hardState", `without the vote for node ${durable.vote.value} that it had stored in term ${term}`);
   }
-  if (log.lastIndex < kept) {
-    return finding("entries", `with a log that ends at index ${log.lastIndex}, but had stored index ${kept}`);
+  if (lastIndex < kept) {
+    return finding("entries", `with a log that ends at index ${lastIndex}, but had stored index ${kept}`);
   }
-  for (let index = log.first; index <= log.lastIndex; index++) {
-    const isReplaced = index <= kept && previous.log.knows(index) && !previous.log.matches(index, log.termAt(index));
-    if (isReplaced || log.termAt(index) < log.termAt(index - 1)) {
-      return finding(
-        "truncation",
-        `with index ${index} of term ${log.termAt(index)}, which a later write had replaced`,
-      );
-    }
+  const isChangedFirst = changed !== null && changed.index <= Math.min(kept, misplaced?.index ?? Infinity);
+  const revived = isChangedFirst ? changed : misplaced;
+  if (revived !== null) {
+    return finding(
+      "truncation",
+      `with index ${revived.index} of term ${revived.term}, which a later write had replaced`,
+    );
   }
   // The commit index at a start may come from the state machine, which need not be durable.
   if (proofLine > 0 && commit < durable.commit && durable.commit > previous.start.commit) {

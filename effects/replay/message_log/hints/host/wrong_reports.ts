@@ -12,8 +12,22 @@ import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } f
 /** For at least this many lines after a write, a late `Persisted` is distinguished from an invented one. */
 const REMEMBERED_LINES = 10_000;
 
+/**
+ * A node's first reads are remembered, because a counter begins again after a restart, and so are its latest ones. This
+ * is the number of each.
+ */
+const REMEMBERED_READS = 5_000;
+
+interface Read {
+  /** The line of the start that precedes it. */
+  readonly startLine: number;
+  readonly ticket: number;
+  readonly line: number;
+}
+
 /** One node between two starts. */
 interface Life {
+  readonly startLine: number;
   readonly isResumed: boolean;
   /** The line that asks for each `Persisted`, oldest first. */
   readonly writes: Map<string, number>;
@@ -30,14 +44,12 @@ export class WrongReports implements Watcher {
   readonly #findings = new Findings();
   readonly #lives = new Map<NodeId, Life>();
   /** For each node, its forwarded reads by their context. */
-  readonly #reads = new Map<
-    NodeId,
-    Map<string, { readonly life: Life; readonly ticket: number; readonly line: number }>
-  >();
+  readonly #reads = new Map<NodeId, Map<string, Read>>();
 
-  started({ commit, id }: Node, _line: number, isResumed: boolean): void {
+  started({ commit, id }: Node, startLine: number, isResumed: boolean): void {
     const [persisted, applied] = [{ request: 0, line: 0 }, { index: 0, line: 0 }];
     this.#lives.set(id, {
+      startLine,
       isResumed,
       writes: new Map(),
       forgottenUpTo: 0,
@@ -134,9 +146,13 @@ export class WrongReports implements Watcher {
   }
 
   #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
-    const first = entryOf(entryOf(this.#reads, id, () => new Map()), context.join(), () => ({ life, ticket, line }));
+    const [{ isResumed, startLine }, reads] = [life, entryOf(this.#reads, id, () => new Map<string, Read>())];
+    if (reads.size === 3 * REMEMBERED_READS) {
+      for (const key of [...reads.keys()].slice(REMEMBERED_READS, -REMEMBERED_READS)) reads.delete(key);
+    }
+    const first = entryOf(reads, context.join(), () => ({ startLine, ticket, line }));
     // With the same ticket, it may be a retry. Tickets begin again after a restart, which no request survives.
-    if (first.ticket === ticket && (first.life === life || life.isResumed)) return;
+    if (first.ticket === ticket && (first.startLine === startLine || isResumed)) return;
     const text = `node ${id} forwards two reads with the same context`;
     this.#findings.add("readContext", text, [first.line, "the first read"], [line, "the second read"]);
   }
