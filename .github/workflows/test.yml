@@ -86,6 +86,29 @@ jobs:
       - run: deno task mutate
       - run: deno task explore:forming
 
+  # Docker, kind and kubectl are part of the runner's image.
+  deploy:
+    name: deploy (${{ matrix.part }})
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [compose, statefulset, deployment]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: denoland/setup-deno@v2
+        with:
+          deno-version: 2.9.6
+      - if: matrix.part != 'compose'
+        run: |
+          kind create cluster --config tests/deploy/guides/kind.yaml
+          kubectl --context kind-kind wait --for=condition=Ready nodes --all --timeout=5m
+      - run: deno task test:deploy --context kind-kind --load "kind load docker-image" ${{ matrix.part }}
+
   list:
     runs-on: ubuntu-latest
     outputs:

@@ -3,6 +3,7 @@ import { assertEquals, assertGreaterOrEqual, assertMatch, assertStringIncludes }
 import { parseAllDocuments } from "yaml";
 import { VERSION } from "../../effects/runtime/version.ts";
 import { longTest } from "../support/long.ts";
+import { readCommands } from "./guides/commands.ts";
 
 const read = (path: string): string => Deno.readTextFileSync(new URL(`../../docs/${path}`, import.meta.url));
 
@@ -38,4 +39,10 @@ longTest("the deployment files name the image of this release", () => {
     assertMatch(read(`deploy/${file}`), /image: .*raftfold:\d/);
     for (const [tag] of read(`deploy/${file}`).matchAll(/(?<=raftfold:)\d+\.\S+/g)) assertEquals(tag, VERSION, file);
   }
+});
+
+longTest("the guides have each command that `deno task test:deploy` takes from them", () => {
+  const commands = readCommands(`${import.meta.dirname}/../..`);
+  assertEquals(commands.makeSecrets, "sh docs/deploy/make-secrets.sh secrets");
+  assertMatch(commands.deployStatefulSet, /^docker build .*\nkubectl /);
 });

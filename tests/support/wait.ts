@@ -11,6 +11,8 @@ const MAX_PAUSE_MS = 100;
 export interface WaitOptions {
   /** Set it only if the deadline is what the test checks. Default: 90,000. */
   readonly timeoutMs?: number;
+  /** Raise it if each attempt is expensive, such as one that starts a process. Default: 100. */
+  readonly maxPauseMs?: number;
   /** Returns text for the failure's message, such as the output of a process. */
   readonly details?: () => string | Promise<string>;
 }
@@ -22,10 +24,10 @@ export interface WaitOptions {
 export async function waitFor<A>(
   what: string,
   condition: () => A | Promise<A>,
-  { details, timeoutMs = TIMEOUT_MS }: WaitOptions = {},
+  { details, maxPauseMs = MAX_PAUSE_MS, timeoutMs = TIMEOUT_MS }: WaitOptions = {},
 ): Promise<Exclude<A, false | null | undefined>> {
   const deadline = performance.now() + timeoutMs;
-  for (let pauseMs = 1;; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+  for (let pauseMs = 1;; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
     const value = await condition();
     if (isMet(value)) return value;
     if (performance.now() >= deadline) {

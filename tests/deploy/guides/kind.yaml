@@ -1,0 +1,4 @@
+# A cluster for `deno task test:deploy`, which needs three workers.
+apiVersion: kind.x-k8s.io/v1alpha4
+kind: Cluster
+nodes: [{ role: control-plane }, { role: worker }, { role: worker }, { role: worker }]
