@@ -17,7 +17,7 @@ x-environment: &environment
   # Keep this equal to the budget. By default the heap gets half of mem_limit, which one script can fill.
   DENO_V8_FLAGS: --max-heap-size=1024
 
-# The whole directory, because a container keeps the old content of a single mounted file that is replaced by renaming.
+# The whole directory, because a single mounted file keeps its old content when it is replaced by renaming.
 x-secrets: &secrets { type: bind, source: ../../secrets, target: /run/secrets, read_only: true }
 
 x-node: &node # The service `secrets` builds it for all, because parallel builds of one tag can conflict.

@@ -35,7 +35,9 @@ set_init_container "{
   \"volumeMounts\": [{ \"name\": \"data\", \"mountPath\": \"/data\" }]
 }"
 await_controller
-trap 'echo "The restore did not finish. Scale to 0, delete the claims, and run this script again." >&2' EXIT
+advice="The restore did not finish. Scale to 0, delete the claims, and run this script again.
+To start an empty cluster instead, delete the StatefulSet and its claims, and apply it again."
+trap 'echo "$advice" >&2' EXIT
 k scale statefulset raftfold --replicas=3
 
 cluster=raftfold-0.raftfold-peers:7001,raftfold-1.raftfold-peers:7001,raftfold-2.raftfold-peers:7001

@@ -13,7 +13,7 @@ services:
     volumes:
       # Each container has an anonymous volume, which `docker compose up` keeps when it changes the image in a rollback.
       - /data
-      # The whole directory, because a container keeps the old content of a single mounted file that is renamed over.
+      # The whole directory, because a single mounted file keeps its old content when it is replaced by renaming.
       - { type: bind, source: ../../../secrets, target: /run/secrets, read_only: true }
     depends_on: { secrets: { condition: service_completed_successfully } }
     healthcheck:

@@ -31,7 +31,6 @@ export async function findMissing(
   }
   if (parts.every((part) => part === "compose")) return missing;
 
-  if (parts.includes("statefulset")) await need("shasum must be in the PATH, to verify a backup.", "command -v shasum");
   const kubectl = await need("kubectl must be in the PATH, unless you run only `compose`.", "command -v kubectl");
   if (!load) missing.push("--load must give a command that makes an image available to the workers.");
   if (!context) missing.push("--context must name a kubectl context. The current one is never used.");
