@@ -67,6 +67,9 @@ if (help) {
 }
 const unknown = positionals.find((part) => !Object.hasOwn(PARTS, part));
 if (unknown !== undefined) refuse(`A part must be one of ${Object.keys(PARTS).join(", ")}, got ${unknown}.`);
+if (!/^[\w.:/-]*$/.test(imagePrefix)) {
+  refuse(`--image-prefix must be the start of an image's name, got ${imagePrefix}.`);
+}
 const parts = Object.keys(PARTS).filter((part) => positionals.length === 0 || positionals.includes(part));
 const missing = await findMissing(parts, { context, load });
 if (missing.length > 0) refuse(...missing);
