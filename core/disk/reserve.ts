@@ -32,6 +32,9 @@ export const MARKS = {
   exhausted: 0.125,
 } as const;
 
+/** On a tight volume, a write-ahead log of more than this many reserves is worth naming. */
+const MIN_FILLING_WAL = 0.25;
+
 /** A written byte is stored in the log and in the state. */
 export const AMPLIFICATION = 2;
 
@@ -52,4 +55,15 @@ export function usableRoom(disk: Volume | undefined): number {
 
 export function isAmple(disk: Volume | undefined): boolean {
   return roomAbove(MARKS.ample, disk) >= 0;
+}
+
+/** A volume that has refused a write at a quota is full, even if it reports free space above its reserve. */
+export function atQuota(disk: Volume): Volume {
+  return roomAbove(1, disk) >= 0 ? { ...disk, freeBytes: 0 } : disk;
+}
+
+/** Whether a write-ahead log that cannot be emptied is about to stop writes, or has a share in their stop. */
+export function walFillsVolume(disk: Volume | undefined, walBytes: number): boolean {
+  if (disk === undefined) return false;
+  return walBytes > (isAmple(disk) ? disk.freeBytes : MIN_FILLING_WAL * disk.reserveBytes);
 }

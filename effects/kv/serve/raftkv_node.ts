@@ -15,6 +15,7 @@ import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../../runtime/http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../../runtime/http/client_security.ts";
 import { createDataDir } from "../../runtime/input/data_dir.ts";
+import { copyOnWriteSystem } from "../../runtime/disk/volume.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { countingLogger } from "../../runtime/logging/recurring.ts";
 import { expiryGauge, NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
@@ -223,6 +224,14 @@ interface Closable {
 const UNKNOWN_SPACE = "The free disk space is unknown, so a full disk would stop this node. " +
   "Pass --allow-sys=statfs to Deno, or use a volume that reports its size.";
 
+function warnOfCopyOnWrite(data: string, logger: Logger): void {
+  const system = copyOnWriteSystem(data);
+  if (system === undefined) return;
+  const message = `The data directory is on ${system}, which needs free space even to overwrite a file. If another ` +
+    'program fills the volume, this node may stop. See "btrfs and ZFS" in docs/guides/disk-space.md.';
+  logger.log("warn", message, { code: "CopyOnWrite", data });
+}
+
 /** Opens the components in order, adding each to `opened` for cleanup. */
 function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
   const { host } = context;
@@ -279,6 +288,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       );
     }),
     TE.tapIO(({ node }) => () => node.status().disk ?? logger.log("warn", UNKNOWN_SPACE, { data: settings.data })),
+    TE.tapIO(() => () => warnOfCopyOnWrite(settings.data, logger)),
     TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token, validity }, tracer }) => {
       node.journal.poll(() => expiryAlarm(node.id, "client", validity(), node.journal.now));
       const metrics = (): readonly Metric[] => [...meters.metrics(), expiryGauge("client", validity()?.to)];

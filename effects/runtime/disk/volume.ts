@@ -37,6 +37,14 @@ export function lacksInodes(path: string): boolean {
   return figures !== null && figures.files > 0 && figures.ffree === 0;
 }
 
+/** The file systems that need free space to overwrite a file, by their type in `statfs` on Linux. */
+const COPY_ON_WRITE: ReadonlyMap<number, string> = new Map([[0x9123683e, "btrfs"], [0x2fc12fc1, "ZFS"]]);
+
+/** The name of the file system that holds `path`, if it is known to copy on write. */
+export function copyOnWriteSystem(path: string, type: number | undefined = figuresOf(path)?.type): string | undefined {
+  return COPY_ON_WRITE.get((type ?? 0) >>> 0); // A 32-bit system reports the type of btrfs as negative.
+}
+
 function figuresOf(path: string): StatsFs | null {
   // The query must not trigger a permission prompt.
   if ("Deno" in globalThis && Deno.permissions.querySync({ name: "sys", kind: "statfs" }).state !== "granted") {

@@ -147,6 +147,7 @@ export type Consequence =
 export type AlertCode =
   | "OtherCluster"
   | "CertificateExpiry"
+  | "DatabaseInUse"
   | "DeadVoter"
   | "DirectoryDeleted"
   | "DiskFull"

@@ -51,6 +51,7 @@ const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   replaceLostData,
   renewCertificates,
   runCompatibleRelease,
+  closeOutsideConnections,
   freeSpace,
   restartFailedNodes,
   freeSpaceBeforeStart,
@@ -143,6 +144,15 @@ function renewCertificates({ findings }: Trouble): Steps {
 function runCompatibleRelease({ findings }: Trouble): Steps {
   const unreadable = alerted(findings, "UnreadableState");
   return step(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
+}
+
+function closeOutsideConnections({ findings }: Trouble): Steps {
+  return step(
+    alerted(findings, "DatabaseInUse"),
+    (nodes) =>
+      `Close the program that has the database of ${nodes} open, such as \`sqlite3\` or a backup tool. The node then ` +
+      "frees its WAL by itself. Never delete the WAL.",
+  );
 }
 
 function freeSpace({ findings, stopped }: Trouble): Steps {

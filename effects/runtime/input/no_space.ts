@@ -21,8 +21,7 @@ const WINDOWS: ErrorNumbers = { 39: "volume", 112: "volume", 1295: "quota" };
 
 // Deno's `exec` has no result code, so only SQLite's messages identify these errors.
 const SQLITE_FULL = "database or disk is full";
-/** SQLite hides the system's error behind these: at a quota, and if it cannot create or extend its shared memory. */
-const SQLITE_UNEXPLAINED = /^(disk I\/O error|unable to open database file)/;
+const SQLITE_IO_ERROR = /^(disk I\/O error|unable to open database file)/;
 
 /** More than any single write of SQLite, so that a little space that was freed meanwhile does not hide the cause. */
 const PROBE_BYTES = 1 << 20;
@@ -41,10 +40,15 @@ export function spaceLimitOf(error: unknown, options: NoSpaceOptions = {}): Spac
   const message = reasonOf(error);
   if (code === "ENOSPC" || message.startsWith(SQLITE_FULL)) return "volume";
   if (code === "EDQUOT") return "quota";
-  if (SQLITE_UNEXPLAINED.test(message)) return directory === undefined ? null : probe(directory);
+  if (isSqliteIoError(error)) return directory === undefined ? null : probe(directory);
   // Without a name for the error, Deno puts the system's number into the message, and Node negates it.
   const number = /\(os error (\d+)\)/.exec(message)?.[1] ?? (platform === "win32" ? 0 : -errno);
   return (platform === "win32" ? WINDOWS : platform === "linux" ? LINUX : MACOS_AND_BSD)[Number(number)] ?? null;
+}
+
+/** Whether SQLite hides the system's error, as it does at a quota, and if it cannot extend its shared memory. */
+export function isSqliteIoError(error: unknown): boolean {
+  return SQLITE_IO_ERROR.test(reasonOf(error));
 }
 
 function probe(directory: string): SpaceLimit | null {

@@ -1,7 +1,7 @@
 // Both sides of every limit on commands, entries and snapshots.
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { withReserve } from "../../../core/disk/reserve.ts";
+import { atQuota, walFillsVolume, withReserve } from "../../../core/disk/reserve.ts";
 import {
   compactionForRoom,
   copyFits,
@@ -123,4 +123,21 @@ describe("The limits of a disk", () => {
   it("the log is kept from a member's applied index", () => {
     assertEquals([needed(5_000, { space: volume(0), applied: 7 }), compaction(1_000, true, 150)], [[7], 150]);
   });
+});
+
+Deno.test("a volume at a quota counts as empty only if its free space hides the quota", () => {
+  assertEquals([9_000, 1_600, 1_599].map((free) => atQuota(volume(free)).freeBytes), [0, 0, 1_599]);
+});
+
+Deno.test("a WAL fills a volume if it exceeds the ample free space, or a quarter of a reserve on a tight one", () => {
+  const rows: readonly (readonly [freeBytes: number | undefined, walBytes: number, fills: boolean])[] = [
+    [3_200, 3_200, false],
+    [3_200, 3_201, true],
+    [3_199, 400, false],
+    [3_199, 401, true],
+    [undefined, 1e9, false],
+  ];
+  for (const [free, walBytes, fills] of rows) {
+    assertEquals(walFillsVolume(free === undefined ? free : volume(free), walBytes), fills, `${free}, ${walBytes}`);
+  }
 });

@@ -1,6 +1,7 @@
 // A full disk fails the storage cleanly, and all synced data is recovered once there is space.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
+import { DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { StorageFailure } from "../../../effects/runtime/storage/storage.ts";
@@ -80,6 +81,26 @@ Deno.test("a disk that fills up during preallocation can be reopened while still
   storage.write([persistOf({ entries: entriesOf(storage.found.log.last.index + 1, 200, 1, "some-data") })]);
   await storage.sync();
   await storage.close();
+});
+
+Deno.test("the log continues if there is no space to overwrite its sync mark", async () => {
+  let refusals = 0;
+  const disk = memoryDisk({
+    onOperation({ path, type }) {
+      if (type !== "write" || !path.endsWith("synced")) return;
+      refusals++;
+      throw new DiskError("Full", path, "No space left on device");
+    },
+  });
+  const storage = await open(disk, SMALL);
+  for (const index of [1, 2]) {
+    storage.write([persistOf({ entries: entriesOf(index, index, 1, "some-data") })]);
+    await storage.sync();
+  }
+  assertGreaterOrEqual(refusals, 2);
+  const recovered = await open(disk.crash(seededRandom(1)), SMALL);
+  assertEquals(recovered.found.log.last.index, 2);
+  await Promise.all([storage.close(), recovered.close()]);
 });
 
 Deno.test("open() reports a full disk when it creates the log, and succeeds once there is space", async () => {

@@ -3,6 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Bytes, type Entry, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
+import { DiskError } from "../../disk/disk.ts";
+import { isSqliteIoError, spaceLimitOf } from "../../input/no_space.ts";
 import { reasonOf } from "../../problem.ts";
 import { isInstance } from "../../realm.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
@@ -120,12 +122,18 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   }
 
   /**
-   * Adds the batch's log position to an error from `apply`. Storage errors are not caused by an entry and pass through.
+   * Adds the batch's log position and advice to an error from `apply`. Errors of the log and corruption pass through.
    */
   failure(error: unknown): unknown {
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
     const why = reasonOf(error).replace(/\.$/, "");
+    if (isFaultOfStore(error)) {
+      return new Error(
+        `Cannot apply the committed entries from ${first.index} on: ${why}. ` +
+          "The disk or the store has failed, not an entry. Remove the cause and restart this node.",
+      );
+    }
     if (first === last) {
       return unappliableEntryError(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);
     }
@@ -228,6 +236,16 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     const reply = this.#decoded(kept.reply);
     return E.isLeft(reply) ? { type: "ReplyUnreadable", message: reply.left } : { type: "Replied", reply: reply.right };
   }
+}
+
+const DISK_FAULT_CODES: readonly unknown[] = ["EIO", "EROFS", "ESTALE", "EMFILE", "ENFILE"];
+
+/** Whether the entries would apply on a sound disk. Skipping one would then lose an acknowledged write for nothing. */
+function isFaultOfStore(error: unknown): boolean {
+  if (!isInstance(error, Error)) return false;
+  // `StoreFailure` belongs to RaftKV, which this layer cannot import.
+  return error.name === "StoreFailure" || error instanceof DiskError || isSqliteIoError(error) ||
+    spaceLimitOf(error) !== null || ("code" in error && DISK_FAULT_CODES.includes(error.code));
 }
 
 /** An unreadable committed entry stops the node, because skipping it would make the replicas diverge. */

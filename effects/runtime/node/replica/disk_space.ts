@@ -10,7 +10,7 @@ import {
   type MemberReport,
   noVerdict,
 } from "../../../../core/disk/assess.ts";
-import { usableRoom } from "../../../../core/disk/reserve.ts";
+import { atQuota, usableRoom } from "../../../../core/disk/reserve.ts";
 import {
   type DeclinedSnapshot,
   declinesSnapshots,
@@ -34,11 +34,13 @@ import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.t
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
+import { obstacleOf } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { DiskStatus } from "../contract/raft_node.ts";
 import type { Durability } from "../contract/state_machine.ts";
+import { obstacleAlarm } from "./obstacle_alarm.ts";
 
 interface DiskWatchParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
@@ -72,6 +74,7 @@ export class DiskWatch {
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.measure();
+    parts.journal.poll(() => obstacleAlarm(parts.identity.id, obstacleOf(parts.machine.durability), this.own));
     parts.journal.poll(() => this.#directoryAlarm());
   }
 
@@ -88,7 +91,9 @@ export class DiskWatch {
 
   /** Measures this node's volume now. */
   measure(): DiskStatus | undefined {
-    const own = this.own = diskOf(this.#parts.storage, this.#stateBytes);
+    const measured = diskOf(this.#parts.storage, this.#stateBytes);
+    const isAtQuota = obstacleOf(this.#parts.machine.durability)?.cause === "quota";
+    const own = this.own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
     const storage: OpenStorage & WithLogHeadroom = this.#parts.storage;
     [this.#measuredBytes, this.#headroom] = [this.#writtenBytes, storage[LOG_HEADROOM]?.() ?? Infinity];
     this.#measureAt = nextMeasurement(own, this.#parts.clock.now());

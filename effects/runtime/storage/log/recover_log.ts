@@ -14,7 +14,7 @@ import { readEntryId, writeEntryId } from "../../wire/entry.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
-import { damaged } from "../health.ts";
+import { damaged, isDiskFull } from "../health.ts";
 import type { StorageError } from "../storage.ts";
 import { LogMetadata } from "./log_metadata.ts";
 import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./record.ts";
@@ -366,8 +366,13 @@ export class SyncMarkWriter {
       this.#file = this.#folder.create(NAME);
       this.#folder.sync();
     }
-    this.#file.write(this.#prepared, 0);
-    this.#prepared = null;
+    try {
+      this.#file.write(this.#prepared, 0);
+      this.#prepared = null;
+    } catch (error) {
+      // On btrfs, overwriting so small a file always needs space. Recovery accepts a stale mark.
+      if (!isDiskFull(error)) throw error;
+    }
   }
 
   async sync(): Promise<void> {

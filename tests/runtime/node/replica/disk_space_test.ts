@@ -1,12 +1,14 @@
-import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
+import { StoreFailure } from "../../../../effects/kv/store/store.ts";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
+import { OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
 import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
-import { spaceOf } from "../../../../effects/runtime/disk/volume.ts";
+import { copyOnWriteSystem, spaceOf } from "../../../../effects/runtime/disk/volume.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
@@ -103,6 +105,55 @@ describe("a cluster on small disks", () => {
     await cluster.waitFor(cluster.node(1).compact());
     await start(2, capacity);
     right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[2, "node-2"]]) })));
+  }
+
+  function obstruct(obstacle: Partial<Obstacle> | null): Promise<void> {
+    const usual = { cause: "connection", blocksWrites: false, walPath: "kv/pairs-1.db-wal", walBytes: 0 };
+    Object.assign(machines[1].durability, { [OBSTACLE]: () => obstacle && { ...usual, ...obstacle } });
+    return cluster.clock.advance(15_000);
+  }
+
+  const alerts = (): string =>
+    cluster.node(1).journal.observations().map((one) => one.type === "Alert" && one.to === null ? one.what : "").join();
+
+  it("names a WAL once it fills the volume, and the program that holds it", async () => {
+    await setUp(CAPACITY);
+    await obstruct({ walBytes: CAPACITY / 10 });
+    assertEquals(alarmsOf(cluster.node(1)), []);
+    fill(1, 0.85);
+    await obstruct({ walBytes: CAPACITY / 10 });
+    assertEquals(alarmsOf(cluster.node(1)), ["DatabaseInUse"]);
+    assertMatch(alerts(), /its WAL kv\/pairs-1.db-wal is filling the disk, because another program/);
+    await obstruct(null);
+    assertEquals(alarmsOf(cluster.node(1)), []);
+  });
+
+  it("rejects growing writes at a quota that the free space does not show, and names it", async () => {
+    await setUp(CAPACITY);
+    await obstruct({ cause: "quota", blocksWrites: true });
+    assertMatch(JSON.stringify(left(await add(1))), /DiskFull/);
+    assertMatch(alerts(), /the disk quota is exceeded/);
+    await obstruct(null);
+    right(await add(1));
+  });
+
+  for (
+    const error of [
+      new StoreFailure("disk I/O error"),
+      Object.assign(new Error("EIO: i/o error, write"), { code: "EIO" }),
+      Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" }),
+    ]
+  ) {
+    it(`does not advise skipping an entry after "${error.message}"`, async () => {
+      await setUp(CAPACITY);
+      machines[1].apply = () => {
+        throw error;
+      };
+      left(await add(1));
+      const stopped = JSON.stringify(await cluster.waitFor(cluster.node(1).stopped));
+      assertMatch(stopped, /The disk or the store has failed/);
+      assertNotMatch(stopped, /skip/);
+    });
   }
 
   it("rejects growing writes on every node before the smallest disk is full, and recovers by itself", async () => {
@@ -490,4 +541,9 @@ Deno.test("statfs figures are counted in blocks, and ignored if they are impossi
   assertEquals(spaceOf({ ...virtiofs, type: 0x6969 })?.freeBytes, 10 << 20);
   assertEquals(spaceOf({ ...virtiofs, bavail: 2 ** 64 - 4_096 })?.freeBytes, 0);
   assertEquals([spaceOf({ ...virtiofs, bavail: 101 }), spaceOf({ ...virtiofs, blocks: 0, bavail: 0 })], [null, null]);
+});
+
+Deno.test("btrfs and ZFS are known to copy on write, and ext4 is not", () => {
+  const types = [0x9123683e, 0x9123683e | 0, 0x2fc12fc1, 0xef53];
+  assertEquals(types.map((type) => copyOnWriteSystem("", type)), ["btrfs", "btrfs", "ZFS", undefined]);
 });
