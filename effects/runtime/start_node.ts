@@ -186,7 +186,11 @@ function openStorage(
   return pipe(
     () => storage.open(repairOptions(stateMachine.durability)),
     TE.map(adaptOpenStorage),
-    TE.mapLeft((error) => new StartFailure({ type: "Storage", error, message: error.message })),
+    TE.mapLeft((error) => {
+      // The state machine may have renamed files, and a node that does not start logs no notices.
+      const message = [...stateMachine.durability?.notices ?? [], error.message].join(" ");
+      return new StartFailure({ type: "Storage", error, message });
+    }),
   );
 }
 

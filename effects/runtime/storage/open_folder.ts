@@ -93,7 +93,9 @@ async function openOrRebuild(
   settings: StorageSettings,
   unlock: () => void,
 ): Promise<Either<StorageError, OpenStorage>> {
-  const corruption = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
+  const corruption = settings.repair?.isStateLost
+    ? ["The state machine's data is not usable and will be rebuilt."]
+    : [];
   finishRebuild(folder);
   const plan = resumeSetAside(folder);
   if (plan !== undefined) {
@@ -106,10 +108,8 @@ async function openOrRebuild(
   const { message } = opened.left;
   const rebuilt = await rebuildFolder(folder, settings.repair, settings.pause);
   if (E.isRight(rebuilt)) return await openLocked(folder, settings, unlock, [`${message} ${rebuilt.right}`])();
-  return E.left({
-    ...opened.left,
-    message: `${message} It cannot be repaired, because ${rebuilt.left}. No file was changed.`,
-  });
+  const changes = settings.repair.isStateLost ? "No file of the log was changed." : "No file was changed.";
+  return E.left({ ...opened.left, message: `${message} It cannot be repaired, because ${rebuilt.left}. ${changes}` });
 }
 
 function openLocked(
@@ -150,6 +150,7 @@ function openExisting(
   const { log, replay: state, segments } = recovered;
   return pipe(
     TE.fromEither(loadSnapshots(folder, log, state.position.covered)),
+    TE.tapEither(() => checkReturnedState(folder, settings, recovered)),
     TE.tap((snapshots) => () => verifyStartingState(folder, settings, log, snapshots)),
     TE.flatMap((snapshots) => async () => {
       const former = loadFormerLog(folder, state);
@@ -165,6 +166,17 @@ function openExisting(
   );
 }
 
+/** A log that was rebuilt without the state machine's data must be rebuilt again if the operator has put that data back. */
+function checkReturnedState(
+  folder: Folder,
+  { repair }: StorageSettings,
+  { log, replay: { lost } }: RecoveredLog,
+): Either<StorageError, unknown> {
+  if (repair === undefined || lost === null || repair.applied <= log.last.index) return E.right(null);
+  const message = `The state machine has applied entry ${repair.applied}, which the log has lost.`;
+  return E.left({ type: "Damaged", path: folder.show(""), offset: 0, message });
+}
+
 /** Verifies the snapshot that the state machine is about to restore, while the directory can still be rebuilt. */
 async function verifyStartingState(
   folder: Folder,
@@ -176,7 +188,7 @@ async function verifyStartingState(
   const file = complete.find(({ snapshot }) => snapshot === O.toNullable(newest));
   if (file !== undefined) return await verifySnapshot(folder, file.name, pause);
   if (!repair.isStateLost || log.snapshot.index === 0) return E.right(null);
-  const message = `The state machine's data is corrupt, and the log is compacted up to index ${log.snapshot.index}.`;
+  const message = `The state machine has no usable data, and the log is compacted up to index ${log.snapshot.index}.`;
   return E.left({ type: "Damaged", path: folder.show(""), offset: 0, message });
 }
 

@@ -262,7 +262,7 @@ function termsToRestore(
   earlier: LogTerms | null,
 ): LogTerms {
   const commit = O.toNullable(hard)?.commit ?? 0;
-  if (lost === null || earlier === null || termIn(earlier, last.index) !== last.term) {
+  if (lost === null || earlier === null || (last.index > 0 && termIn(earlier, last.index) !== last.term)) {
     return { starts: termStarts, last, commit };
   }
   const starts = [...termStarts, ...earlier.starts.filter(({ index }) => index > last.index)];
@@ -293,7 +293,7 @@ function planRebuild(
 ): E.Either<string, RebuildPlan> {
   const { last } = metadata.position;
   const index = Math.max(applied, snapshot.index);
-  if (index > last.index) return E.left("the state is ahead of the log, so the log may be an old copy");
+  if (index > terms.last.index) return E.left("the state is ahead of the log, so the log may be an old copy");
   const isCommitted = index <= commit && prefix.knows(index);
   const term = index === snapshot.index ? snapshot.term : isCommitted ? prefix.termAt(index) : termIn(terms, index);
   if (term === undefined) return E.left(`the term of entry ${index} is unknown`);

@@ -193,6 +193,18 @@ describe("rebuilding a corrupt data directory", () => {
     assertEquals([log.last.index, lost], [0, LAST]);
   });
 
+  it("continues from a lost state that is put back, unless that is ahead of the former log", async () => {
+    const { disk } = await killed();
+    const storage = await open(disk, SMALL);
+    storage.compact({ index: 12, term: 6 });
+    await storage.close();
+    assertEquals(right(await repair(disk, { isStateLost: true })).log.last.index, 0);
+    assertStringIncludes(left(await repair(disk, { applied: 21 })), "may be an old copy");
+    const { hardState, log, lost } = right(await repair(disk, { applied: 14 }));
+    assertEquals([log.snapshot, log.last, lost], [{ index: 14, term: 7 }, LAST, undefined]);
+    assertGreater(O.toNullable(hardState)!.term, LAST.term);
+  });
+
   it("survives a crash at every step", async () => {
     const { disk: before } = await killed(8);
     flip(before, "entry15");
