@@ -4,7 +4,8 @@
 // batches, and the node reapplies them from the Raft log, which is compacted only up to `durable()`.
 //
 // `durable()` advances with checkpoints and not with commits, so a database that loses its WAL is stale but consistent.
-// Only while a snapshot or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL.
+// Only while a reader or a full disk blocks checkpoints does `sync()` rely on an fsynced WAL. A blocked checkpoint is
+// retried on a timer, because a node whose WAL has filled the volume gets no more writes that would cause one.
 //
 // Flushes and the WAL shrink as the volume fills. If it is full all the same, flushing waits for space.
 import type { Either } from "fp-ts/lib/Either.js";
@@ -22,6 +23,7 @@ import {
 } from "../../runtime/node/contract/state_machine.ts";
 import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
+import { OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
@@ -29,7 +31,7 @@ import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
 import { PairReader } from "./sqlite/pair_reader.ts";
-import { storeError } from "./sqlite/row_checksum.ts";
+import { describeObstacle, storeError } from "./sqlite/row_checksum.ts";
 import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
@@ -43,7 +45,8 @@ const DELAY_MS = 5000;
 const STEP_DELAY_MS = 10;
 const MIN_FREE_BYTES = 4 << 20;
 
-const FULL_DISK_RETRY_MS = 500;
+/** The pause before a flush or a checkpoint that was blocked is tried again. */
+const RETRY_MS = 500;
 
 /** Options for {@linkcode sqliteStore}. */
 export interface SqliteStoreOptions {
@@ -62,7 +65,7 @@ export interface SqliteStoreOptions {
   readonly quarantine?: boolean;
   /** Seeds the memtable's hash function. Default: system randomness. */
   readonly random?: Random;
-  /** Schedules vacuuming. Default: the system clock. */
+  /** Schedules vacuuming and retries. Default: the system clock. */
   readonly clock?: Clock;
 }
 
@@ -111,6 +114,9 @@ class OpenSqliteStore implements SqliteStore {
   #reader: ReadingConnection;
   #status: DatabaseStatus;
   #isReleased = false;
+  #isRetryingCheckpoint = false;
+  /** Whether a flush is waiting for space or for a lock. */
+  #isFlushBlocked = false;
   #snapshots = 0;
 
   constructor(options: SqliteStoreOptions, share: number, worker: WorkerClient, opened: Opened) {
@@ -134,6 +140,7 @@ class OpenSqliteStore implements SqliteStore {
       sync: () => this.#sync(),
       size: () => this.#status.fileBytes,
       ...{ [DISCARD_STATE]: () => this.#discard(), [IS_UNLINKED]: () => this.#reader.isUnlinked },
+      ...{ [OBSTACLE]: () => this.#obstacle() },
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,
@@ -142,6 +149,7 @@ class OpenSqliteStore implements SqliteStore {
       step: () => this.#queue.afterFrozen(() => this.#vacuumStep()),
     });
     this.#vacuum.startIfNeeded();
+    this.#retryBlockedCheckpoint();
   }
 
   get(cf: StoredFamily, key: Bytes): Option<Bytes> {
@@ -246,10 +254,10 @@ class OpenSqliteStore implements SqliteStore {
     this.#closing.abort();
     try {
       if (this.#queue.failure === null && !this.#memtables.isInBatch) await this.#sync();
-      const hasFailed = this.#queue.failure instanceof StoreFailure;
+      const { failure } = this.#queue;
       this.#queue.fail(new StoreFailure("The store is closed."));
       this.#reader.close();
-      if (!hasFailed) await this.#worker.call({ type: "Close" });
+      if (!(failure instanceof StoreFailure)) await this.#worker.call({ type: "Close", checkpoint: failure === null });
     } finally {
       this.crash();
     }
@@ -306,23 +314,27 @@ class OpenSqliteStore implements SqliteStore {
       isPending ||= status !== null;
       this.#reader.refresh();
       await this.#checkpoint(false);
-      await this.#worker.call({ type: "TruncateWal" });
-      if (status === null) await this.#waitForSpace();
+      await this.#truncateWal();
+      if (status === null) await this.#waitForRetry();
       status = await (isPending ? this.#worker.call({ type: "WritePending" }) : this.#write(memtable));
     }
     this.#status = status;
+    this.#isFlushBlocked = false;
     this.#memtables.markFlushed(memtable);
     this.#reader.refresh();
     if (status.logBytes >= Math.min(this.#logBytes, status.scratchBytes)) await this.#checkpoint(false);
     // SQLite shrinks the WAL only at the next write, which a full volume would reject for good.
-    if (status.logBytes > status.scratchBytes) await this.#worker.call({ type: "TruncateWal" });
+    if (status.logBytes > status.scratchBytes) await this.#truncateWal();
     this.#limitFlushes();
     this.#vacuum.startIfNeeded();
   }
 
-  async #waitForSpace(): Promise<void> {
-    if (this.#closing.signal.aborted) throw new StoreFailure("Cannot write to the database: the disk is full.");
-    await wait(FULL_DISK_RETRY_MS, this.#clock, this.#closing.signal);
+  async #waitForRetry(): Promise<void> {
+    if (this.#closing.signal.aborted) {
+      throw new StoreFailure(`Cannot write to the database: ${describeObstacle(this.#status.commitObstacle)}.`);
+    }
+    this.#isFlushBlocked = true;
+    await wait(RETRY_MS, this.#clock, this.#closing.signal);
   }
 
   async #write(memtable: Memtable): Promise<DatabaseStatus | null> {
@@ -341,13 +353,42 @@ class OpenSqliteStore implements SqliteStore {
   async #checkpoint(complete: boolean): Promise<void> {
     this.#status = await this.#worker.call({ type: "Checkpoint", complete });
     this.#reader.refresh();
+    this.#retryBlockedCheckpoint();
+  }
+
+  async #truncateWal(): Promise<void> {
+    this.#status = await this.#worker.call({ type: "TruncateWal" });
+    this.#retryBlockedCheckpoint();
+  }
+
+  #retryBlockedCheckpoint(): void {
+    if (this.#status.checkpointObstacle === null || this.#isRetryingCheckpoint) return;
+    this.#isRetryingCheckpoint = true;
+    const retry = async (): Promise<void> => {
+      this.#isRetryingCheckpoint = false;
+      this.#reader.refresh();
+      await this.#checkpoint(false);
+      if (this.#status.logBytes > Math.min(this.#logBytes, this.#status.scratchBytes)) await this.#truncateWal();
+      this.#limitFlushes();
+    };
+    wait(RETRY_MS, this.#clock, this.#closing.signal)
+      .then(() => this.#closing.signal.aborted ? undefined : this.#queue.afterFrozen(retry))
+      .catch(() => this.#isRetryingCheckpoint = false); // The store's next operation reports a failure.
+  }
+
+  #obstacle(): Obstacle | null {
+    const { checkpointObstacle, commitObstacle, logBytes: walBytes } = this.#status;
+    // A reader that has let the WAL fill the volume is the cause of the lack of space.
+    const isReading = checkpointObstacle === "connection" || checkpointObstacle === "snapshot";
+    const cause = this.#isFlushBlocked && !isReading ? commitObstacle : checkpointObstacle;
+    return cause && { cause, blocksWrites: this.#isFlushBlocked, walPath: `${this.#reader.path}-wal`, walBytes };
   }
 
   async #vacuumStep(): Promise<boolean> {
     if (!await this.#worker.call({ type: "Vacuum" })) return false;
     this.#reader.refresh();
     await this.#checkpoint(false);
-    if (this.#status.freeBytes === 0) await this.#worker.call({ type: "TruncateWal" });
+    if (this.#status.freeBytes === 0) await this.#truncateWal();
     return true;
   }
 }
@@ -362,8 +403,10 @@ export class ReadingConnection {
   #inTransaction = false;
   #isClosed = false;
   readonly #names: readonly string[];
+  readonly path: string;
 
   constructor(path: string, cacheBytes: number) {
+    this.path = path;
     this.#names = namesOf(path);
     this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
   }

@@ -1,14 +1,17 @@
 /** Whatever happens to SQLite's files, the store opens with the state at its applied index or reports corruption. */
+import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
-import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import type { Bytes } from "../../../core/entry.ts";
+import { CheckpointRoom } from "../../../effects/kv/store/sqlite/checkpoint_room.ts";
 import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { pagesOf } from "../../../effects/kv/store/sqlite/page_reader.ts";
 import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
 import { storeError } from "../../../effects/kv/store/sqlite/row_checksum.ts";
 import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
+import { WalContents } from "../../../effects/kv/store/sqlite/wal_file.ts";
 import { WalGuard, WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
-import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../effects/runtime/bytes.ts";
 import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
 import { times } from "../../support/times.ts";
@@ -87,7 +90,7 @@ function flipped(file: Bytes, at: number, bit = 0): Bytes {
 function afterWalDamage(folder: string, files: Required<Files>): readonly unknown[] {
   const wal = files["-wal"];
   const damaged = [undefined, flipped(wal, 17)];
-  for (let at = 32; at < 32 + 6 * FRAME; at += FRAME) damaged.push(flipped(wal, at + 100), wal.slice(0, at));
+  for (let at = 32; at < 32 + 9 * FRAME; at += FRAME) damaged.push(flipped(wal, at + 100), wal.slice(0, at));
   return [...new Set(damaged.map((file) => recover(folder, { ...files, "-wal": file })))].sort();
 }
 
@@ -108,18 +111,146 @@ test("a damaged WAL that held durable commits is corruption", () =>
     assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true, true))), ["corrupt"]);
   }));
 
+/** The files after a kill at the very end of a checkpoint, and the database file before that checkpoint. */
+function killedInCheckpoint(folder: string): readonly [files: Required<Files>, before: Bytes] {
+  let before: Bytes = new Uint8Array();
+  const files = killed(folder, (writer, path) => {
+    const { endCheckpoint } = WalGuard.prototype;
+    before = filesOf(path)[""];
+    WalGuard.prototype.endCheckpoint = () => {};
+    writer.sync(false);
+    WalGuard.prototype.endCheckpoint = endCheckpoint;
+  });
+  return [files, before];
+}
+
 test("an interrupted checkpoint is finished from an intact WAL, and is corruption otherwise", () =>
   inFolder((folder) => {
-    const files = killed(folder, (writer, path) => {
-      const { endCheckpoint } = WalGuard.prototype;
-      const before = filesOf(path)[""];
-      WalGuard.prototype.endCheckpoint = () => {};
-      writer.sync(false);
-      WalGuard.prototype.endCheckpoint = endCheckpoint;
-      assertNotEquals(filesOf(path)[""], before);
+    const [files, before] = killedInCheckpoint(folder);
+    const after = files[""];
+    const pageAt = (file: Bytes, at: number): Bytes => file.subarray(at, at + PAGE_BYTES);
+    const changed = Array.from({ length: before.length / PAGE_BYTES }, (_, page) => page * PAGE_BYTES)
+      .filter((at) => compareBytes(pageAt(before, at), pageAt(after, at)) !== 0);
+    assertGreater(changed.length, 2);
+    for (const at of changed) {
+      // A kill loses the pages from some point on, and a power failure can lose any one.
+      for (const lost of [before.subarray(at), pageAt(before, at)]) {
+        const torn = after.slice();
+        torn.set(lost, at);
+        assertEquals(recover(folder, { ...files, "": torn, "-wal": undefined }), "corrupt");
+        assertEquals(recover(folder, { ...files, "": torn, "-wal": files["-wal"].slice(0, 32 + FRAME) }), "corrupt");
+      }
+    }
+    const half = Uint8Array.from(after, (byte, i) => i < changed[2] ? byte : before[i]);
+    assertEquals(recover(folder, { ...files, "": half }), 7);
+  }));
+
+test("a checkpoint whose end was not recorded needs no WAL if the database has its result", () =>
+  inFolder((folder) => {
+    assertEquals(afterWalDamage(folder, killedInCheckpoint(folder)[0]), [7]);
+  }));
+
+test("a damaged WAL cannot hide part of another connection's checkpoint", () =>
+  inFolder((folder) => {
+    const files = killed(folder, (_, path) => {
+      const outside = new DatabaseSync(path);
+      outside.exec("PRAGMA wal_checkpoint(PASSIVE)");
+      outside.close();
     });
-    assertEquals(afterWalDamage(folder, files), ["corrupt"]);
-    assertEquals(recover(folder, files), 7);
+    assertEquals(afterWalDamage(folder, files), [7]);
+  }));
+
+for (const last of ["nothing", "a commit", "a vacuum step", "its own ANALYZE"]) {
+  test(`a reader that blocks a checkpoint and outlasts the store does no harm, after ${last}`, () =>
+    inFolder((folder) => {
+      const path = `${folder}/live.db`;
+      const writer = new WritingConnection(path, 1 << 20);
+      commit(writer, 4);
+      const outside = new DatabaseSync(path);
+      outside.exec("BEGIN; SELECT * FROM facts");
+      commit(writer, 5);
+      writer.sync(true);
+      assertEquals([writer.status.durable, writer.status.checkpointObstacle], [5, "connection"]);
+      if (last === "a commit") commit(writer, 6);
+      if (last === "a vacuum step") {
+        writer.sync(false, true);
+        assertEquals(writer.vacuum(), true);
+      }
+      writer.close();
+      outside.exec(last === "its own ANALYZE" ? "ROLLBACK; ANALYZE" : "ROLLBACK");
+      outside.close(); // SQLite checkpoints, and deletes the WAL.
+      assertEquals(fs.existsSync(`${path}-wal`), false);
+      const files = { "": Deno.readFileSync(path), "-mark": Deno.readFileSync(`${path}-mark`) };
+      assertEquals(recover(folder, files), last === "a commit" ? 6 : 5);
+    }));
+}
+
+test("the mark of an interrupted checkpoint of release 0.9.0 needs the WAL to verify the database", () =>
+  inFolder((folder) => {
+    const [files] = killedInCheckpoint(folder);
+    const mark = files["-mark"].slice(0, 32);
+    assertEquals(recover(folder, { ...files, "-mark": mark }), 7);
+    Deno.writeFileSync(`${folder}/live.db-mark`, mark);
+    assertThrows(() => new WritingConnection(`${folder}/live.db`, 1 << 20), StateCorruption, "cannot be verified");
+  }));
+
+test("a commit that SQLite has not seen end is left out, although the WAL file has all its frames", () =>
+  inFolder((folder) => {
+    const path = `${folder}/other.db-wal`;
+    Deno.writeFileSync(path, killed(folder, () => {})["-wal"]);
+    const wal = new WalContents(path);
+    const [bytes, generation] = [wal.bytes, Number(wal.generation)];
+    wal.update(generation - 1);
+    assertEquals([wal.generation, wal.bytes < bytes], [generation - 1, true]);
+  }));
+
+for (const isCommitted of [true, false]) {
+  test(`taking room for a commit that ${isCommitted ? "succeeds" : "fails"} spares another connection's checkpoint`, () =>
+    inFolder((folder) => {
+      const path = `${folder}/live.db`;
+      new WritingConnection(path, 1 << 20).close();
+      const [inside, outside, { writeSync }] = [new DatabaseSync(path), new DatabaseSync(path), fs];
+      inside.exec("CREATE TABLE large AS SELECT randomblob(100000) AS value");
+      const room = new CheckpointRoom(path, inside, Infinity); // No volume is roomy enough for such a cache.
+      inside.exec("BEGIN IMMEDIATE");
+      room.begin();
+      inside.exec("INSERT INTO large SELECT * FROM large");
+      fs.writeSync = (...args: unknown[]): number => {
+        fs.writeSync = writeSync;
+        outside.exec("PRAGMA wal_checkpoint(PASSIVE)");
+        if (!isCommitted) throw new Error("no space");
+        return Reflect.apply(writeSync, fs, args);
+      };
+      try {
+        if (isCommitted) room.commit();
+        else assertThrows(() => room.commit(), Error, "no space");
+        assertEquals(outside.prepare("PRAGMA integrity_check").get()?.integrity_check, "ok");
+      } finally {
+        fs.writeSync = writeSync;
+        for (const each of [inside, outside, room]) each.close();
+      }
+    }));
+}
+
+test("a database that cannot be inspected does not count as deleted", () =>
+  inFolder((folder) => {
+    Deno.mkdirSync(`${folder}/kv`);
+    const writer = new WritingConnection(`${folder}/kv/live.db`, 1 << 20);
+    commit(writer, 4);
+    const { existsSync, statSync } = fs;
+    Object.assign(fs, {
+      existsSync: () => false,
+      statSync(): never {
+        throw Object.assign(new Error("EIO: i/o error, stat"), { code: "EIO" });
+      },
+    });
+    try {
+      writer.sync(true);
+    } finally {
+      Object.assign(fs, { existsSync, statSync });
+    }
+    assertEquals(writer.status.durable, 4);
+    writer.close();
   }));
 
 test("a missing or truncated database is corruption, and a damaged mark is harmless", () =>

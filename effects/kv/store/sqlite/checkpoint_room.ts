@@ -2,6 +2,9 @@
 //
 // A commit writes only to the WAL, and the database file grows at the next checkpoint. If the WAL has taken the room for
 // that, it can never be emptied, and not even a delete can commit. So the file is extended before the commit.
+//
+// Another connection may checkpoint meanwhile. So the zeros are appended, which overwrites nothing, and the file is never
+// truncated below the size of the committed database.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
@@ -11,23 +14,32 @@ import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { PAGE_BYTES } from "./schema.ts";
 
 /** SQLite never writes this page, and on Windows its locks there forbid it. */
-const LOCK_PAGE_AT = 1 << 30;
+export const LOCK_PAGE_AT = 1 << 30;
 
 /** SQLite can exceed the size of a small cache. */
 const CACHE_SLACK_BYTES = 1 << 20;
+
+/** Windows cannot truncate a file through a descriptor that appends. */
+type OpenMode = "append" | "truncate";
 
 export class CheckpointRoom {
   readonly #path: string;
   readonly #database: DatabaseSync;
   /** The most that a commit adds to the WAL. SQLite has already written the pages that did not fit into its cache. */
   readonly #maxCommitBytes: number;
-  /** Stays open, because closing any descriptor of a file releases all POSIX locks that SQLite holds on it. */
-  #descriptor: number | null = null;
+  /** They stay open, because closing any descriptor of a file releases all POSIX locks that SQLite holds on it. */
+  readonly #descriptors = new Map<OpenMode, number>();
+  #committedBytes = 0;
 
   constructor(path: string, database: DatabaseSync, cacheBytes: number) {
     this.#path = path;
     this.#database = database;
     this.#maxCommitBytes = 2 * cacheBytes + CACHE_SLACK_BYTES;
+  }
+
+  /** Call at the start of a transaction. */
+  begin(): void {
+    this.#committedBytes = this.#databaseBytes();
   }
 
   /** Commits the open transaction. Throws if the volume cannot take both the transaction and its checkpoint. */
@@ -36,10 +48,10 @@ export class CheckpointRoom {
     const freeBytes = needed > size ? volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity : Infinity;
     if (freeBytes >= needed - size + this.#maxCommitBytes) return this.#database.exec("COMMIT");
     try {
-      this.#extend(size, needed);
+      this.#extend(needed);
       this.#database.exec("COMMIT");
     } catch (error) {
-      fs.ftruncateSync(this.#open(), size);
+      this.#shrink(Math.max(size, this.#committedBytes));
       throw error;
     }
   }
@@ -47,7 +59,7 @@ export class CheckpointRoom {
   /** Takes the room for the earlier commits. Call when the store has to wait for space, because the log keeps growing. */
   reserve(): void {
     try {
-      this.#extend(this.#fileBytes(), this.#databaseBytes());
+      this.#extend(this.#databaseBytes());
     } catch (error) {
       if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error; // Another program has taken it.
     }
@@ -55,30 +67,39 @@ export class CheckpointRoom {
 
   /** Frees what a killed process took for a transaction that it did not commit. The WAL must be checkpointed. */
   trim(): void {
-    const [size, needed] = [this.#fileBytes(), this.#databaseBytes()];
-    if (size > needed && size < Infinity) fs.ftruncateSync(this.#open(), needed);
+    this.#shrink(this.#databaseBytes());
   }
 
   /** Call after closing the database. */
   close(): void {
-    if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
-    this.#descriptor = null;
+    for (const descriptor of this.#descriptors.values()) fs.closeSync(descriptor);
+    this.#descriptors.clear();
   }
 
-  #extend(size: number, needed: number): void {
+  #extend(needed: number): void {
     const zeros = new Uint8Array(PAGE_BYTES);
-    for (let at = size; at < needed;) {
-      at += at === LOCK_PAGE_AT ? PAGE_BYTES : fs.writeSync(this.#open(), zeros, 0, PAGE_BYTES - at % PAGE_BYTES, at);
+    for (let at = this.#fileBytes(); at < needed; at = this.#fileBytes()) {
+      if (at === LOCK_PAGE_AT) fs.ftruncateSync(this.#open("truncate"), at + PAGE_BYTES);
+      else fs.writeSync(this.#open("append"), zeros, 0, PAGE_BYTES - at % PAGE_BYTES);
     }
   }
 
-  #open(): number {
-    return this.#descriptor ??= withSpareFiles(() => fs.openSync(this.#path, "r+"));
+  #shrink(needed: number): void {
+    const size = this.#fileBytes();
+    if (size > needed && size < Infinity) fs.ftruncateSync(this.#open("truncate"), needed);
+  }
+
+  #open(mode: OpenMode): number {
+    const flags = fs.constants.O_WRONLY | (mode === "append" ? fs.constants.O_APPEND : 0);
+    const descriptor = this.#descriptors.get(mode) ?? withSpareFiles(() => fs.openSync(this.#path, flags));
+    this.#descriptors.set(mode, descriptor);
+    return descriptor;
   }
 
   /** A deleted file gets no checkpoint, so it counts as large enough. */
   #fileBytes(): number {
-    if (this.#descriptor !== null) return fs.fstatSync(this.#descriptor).size; // The path may name another file by now.
+    const [descriptor] = this.#descriptors.values();
+    if (descriptor !== undefined) return fs.fstatSync(descriptor).size; // The path may name another file by now.
     return fs.statSync(this.#path, { throwIfNoEntry: false })?.size ?? Infinity;
   }
 

@@ -2,12 +2,11 @@
 //
 // The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
 // crash leaves several databases, the highest number wins.
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 
-const QUARANTINED = "corrupt.db";
 /** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
 const DISCARDED = "-discarded";
 /** A mark without its database shows that the database was lost. */
@@ -39,7 +38,11 @@ export function checkWritable(folder: string): void {
 
 /** The number of the newest database in `folder`, or 1 if there is none. */
 export function newestDatabase(folder: string): number {
-  const numbers = readdirSync(folder).map((name) => Number(NAME.exec(name)?.[1] ?? 0));
+  // A SQLite client that is given a wrong number creates an empty file, which must not replace the database.
+  const isStray = (name: string): boolean => name.endsWith(".db") && statSync(`${folder}/${name}`).size === 0;
+  const numbers = readdirSync(folder).map((name) =>
+    NAME.test(name) && !isStray(name) ? Number(NAME.exec(name)?.[1]) : 0
+  );
   return Math.max(1, ...numbers);
 }
 
@@ -78,7 +81,7 @@ function remove(path: string): void {
 
 /** Renames a corrupt or diverged database to `corrupt.db`, and returns that path. Earlier ones are kept and numbered. */
 export function quarantine(folder: string, number: number): string {
-  const [path, kept] = [databasePath(folder, number), `${folder}/${QUARANTINED}`];
+  const [path, kept] = [databasePath(folder, number), quarantinedPath(folder)];
   let earlier = 1;
   while (existsSync(`${folder}/corrupt-${earlier}.db`)) earlier++;
   createFile(path); // Even if the database is missing, the next start must see that it was lost.
@@ -92,8 +95,12 @@ function renameDatabase(from: string, to: string): void {
   if (existsSync(`${from}-wal`)) renameFile(`${from}-wal`, `${to}-wal`);
 }
 
+export function quarantinedPath(folder: string): string {
+  return `${folder}/corrupt.db`;
+}
+
 export function hasQuarantined(folder: string): boolean {
-  return existsSync(`${folder}/${QUARANTINED}`);
+  return existsSync(quarantinedPath(folder));
 }
 
 export function markDiscarded(folder: string, number: number): void {

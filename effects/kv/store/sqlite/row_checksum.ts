@@ -3,6 +3,7 @@
 // A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
+import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
@@ -61,6 +62,13 @@ export function storeError(error: unknown, directory?: string): StateCorruption 
   return CORRUPTION.test(message)
     ? new StateCorruption(`The database is corrupt: ${message}.`)
     : new StoreFailure(message);
+}
+
+/** Says why a write has to wait. */
+export function describeObstacle(cause: ObstacleCause | null): string {
+  return cause === "connection"
+    ? "another program has locked the database"
+    : NO_SPACE[cause === "quota" ? cause : "volume"];
 }
 
 function highBits(table: number, keyCrc: number, length: number): number {

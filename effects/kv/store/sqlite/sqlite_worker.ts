@@ -5,11 +5,11 @@
  *
  * @module
  */
-import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../runtime/bytes.ts";
+import { isMissing } from "../../../runtime/disk/unlinked.ts";
 import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
 import { type Restored, StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
@@ -31,6 +31,7 @@ import {
   newestDatabase,
   partPath,
   quarantine,
+  quarantinedPath,
   removeOthers,
 } from "./database_files.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
@@ -78,7 +79,8 @@ class DatabaseWorker {
         // While a snapshot blocks checkpoints, vacuuming would only grow the WAL.
         return this.#snapshots.size === 0 && this.#writer.vacuum();
       case "TruncateWal":
-        return this.#writer.truncateWal();
+        this.#writer.truncateWal(this.#snapshots.size > 0);
+        return this.#writer.status;
       case "Pin":
         return void this.#snapshots.set(request.snapshot, this.#pin());
       case "NextChunk":
@@ -97,7 +99,7 @@ class DatabaseWorker {
       case "RemoveReplaced":
         return this.#removeReplaced();
       case "Close":
-        return this.#close();
+        return this.#close(request.checkpoint);
     }
   }
 
@@ -119,13 +121,13 @@ class DatabaseWorker {
     } catch (error) {
       if (!request.quarantine || !(storeError(error) instanceof StateCorruption)) {
         const limit = spaceLimitOf(error, { directory: this.#folder });
-        this.#close(); // Terminating the worker would release the lock only much later.
+        this.#close(false); // Terminating the worker would release the lock only much later.
         throw limit === null ? error : new StoreFailure(`${NO_SPACE[limit]}.`);
       }
       this.#abandonLoad();
       this.#closeDatabase();
-      const kept = quarantine(this.#folder, this.#number);
-      return { ...this.#open(this.#number + 1), notices: [`${storeError(error).message} It was renamed to ${kept}.`] };
+      const renaming = `${this.#path} was renamed to ${quarantine(this.#folder, this.#number)}.`;
+      return { ...this.#open(this.#number + 1), notices: [`${storeError(error).message} ${renaming}`] };
     }
   }
 
@@ -137,7 +139,8 @@ class DatabaseWorker {
     removeOthers(this.#folder, number);
     const wasDiscarded = status.applied === 0 && isDiscarded(this.#folder, number);
     const wasCorrupt = wasDiscarded || (status.applied === 0 && hasQuarantined(this.#folder));
-    const notice = wasDiscarded ? WAS_DISCARDED : this.#database.notice;
+    const wasRenamed = `An earlier start or repair has renamed the database to ${quarantinedPath(this.#folder)}.`;
+    const notice = wasDiscarded ? WAS_DISCARDED : wasCorrupt ? wasRenamed : this.#database.notice;
     return { path: this.#path, records, status, wasCorrupt, notices: notice === null ? [] : [notice] };
   }
 
@@ -154,7 +157,7 @@ class DatabaseWorker {
 
   #pin(): PinnedSnapshot | SpooledSnapshot {
     const path = this.#path;
-    return existsSync(path) ? new PinnedSnapshot(path) : new SpooledSnapshot(path, chunksOf(this.#writer.pages()));
+    return isMissing(path) ? new SpooledSnapshot(path, chunksOf(this.#writer.pages())) : new PinnedSnapshot(path);
   }
 
   #nextChunk(snapshot: number): Uint8Array<ArrayBuffer> | null {
@@ -204,12 +207,16 @@ class DatabaseWorker {
     this.#database = null;
   }
 
-  #close(): void {
+  #close(checkpoint: boolean): void {
     for (const snapshot of this.#snapshots.keys()) this.#unpin(snapshot);
     this.#abandonLoad();
-    this.#closeDatabase();
-    this.#lock?.close();
-    this.#lock = null;
+    try {
+      if (checkpoint) this.#writer.sync(false);
+    } finally {
+      this.#closeDatabase();
+      this.#lock?.close();
+      this.#lock = null;
+    }
   }
 
   get #writer(): WritingConnection {
@@ -240,7 +247,7 @@ export function serveAt(port: MessagePort): () => void {
     }
     port.postMessage(reply, reply.type === "Done" && isInstance(reply.result, Uint8Array) ? [reply.result.buffer] : []);
   };
-  return () => void attempt(server, { type: "Close" });
+  return () => void attempt(server, { type: "Close", checkpoint: false });
 }
 
 function attempt(server: DatabaseWorker, request: WorkerRequest): WorkerReply {

@@ -1,5 +1,6 @@
 // The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
 import type { Bytes } from "../../../../core/entry.ts";
+import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import type { Restored, SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 
 /** Locks a directory and opens its newest database. */
@@ -46,17 +47,19 @@ export type WorkerRequest =
   | { readonly type: "MarkDiscarded" }
   /** Deletes replaced databases. Windows cannot do so until their last connection is closed. */
   | { readonly type: "RemoveReplaced" }
-  | { readonly type: "Close" };
+  /** With `checkpoint`, the mark records a last checkpoint. SQLite makes one in any case, if it can. */
+  | { readonly type: "Close"; readonly checkpoint: boolean };
 
 interface Results {
   Open: Opened;
-  /** Null if the disk is full. Nothing was written then. */
+  /** Null if the disk is full or the database is locked. Nothing was written then. */
   Commit: DatabaseStatus | null;
-  /** Null if the disk is too full for a single row. */
+  /** Null if not even one row could be written. */
   WritePending: DatabaseStatus | null;
   Count: number;
   Checkpoint: DatabaseStatus;
-  /** False if a snapshot reader or a full disk prevents vacuuming for now. */
+  TruncateWal: DatabaseStatus;
+  /** False if a reader or a full disk prevents vacuuming for now. */
   Vacuum: boolean;
   /** Null after the last chunk. */
   NextChunk: Uint8Array<ArrayBuffer> | null;
@@ -82,6 +85,10 @@ export interface DatabaseStatus {
   readonly scratchBytes: number;
   /** Whether the last commit has rows that are not in their tables yet. */
   readonly hasPending: boolean;
+  /** What has prevented the last transaction, or null. */
+  readonly commitObstacle: ObstacleCause | null;
+  /** What has prevented the last attempt to checkpoint or to truncate the WAL, or null. */
+  readonly checkpointObstacle: ObstacleCause | null;
 }
 
 export interface Opened {

@@ -1,0 +1,74 @@
+// A SQLite store that another connection or a quota obstructs. `life_test.ts` has real full volumes.
+import fs from "node:fs";
+import { DatabaseSync } from "node:sqlite";
+import { assertEquals, assertGreater } from "@std/assert";
+import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
+import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
+import { bytes } from "../../support/bytes.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { testsThatNeed } from "../../support/permissions.ts";
+import { waitFor } from "../../support/wait.ts";
+import { openSqlite, withSqlite } from "./sqlite_support.ts";
+
+const test = testsThatNeed("read", "write");
+const clock: Clock = { ...systemClock, after: (_, work) => systemClock.after(1, work) };
+
+test("a checkpoint that a reader has blocked is retried without another write", () =>
+  withSqlite({ clock, logBytes: 1 << 16 }, async (store, folder) => {
+    const [reader, walPath] = [new DatabaseSync(`${folder}/pairs-1.db`), `${folder}/pairs-1.db-wal`];
+    reader.exec("BEGIN; SELECT * FROM facts");
+    store.put("default", bytes("key"), new Uint8Array(200_000));
+    await store.commit(1, []);
+    assertEquals(await store.durability.sync(), 1);
+    const walBytes = fs.statSync(walPath).size;
+    assertGreater(walBytes, 200_000);
+    assertEquals(obstacleOf(store.durability), { cause: "connection", blocksWrites: false, walPath, walBytes });
+    reader.close();
+    await waitFor("an empty WAL", () => fs.statSync(walPath).size === 0 && obstacleOf(store.durability) === null);
+  }));
+
+test("a flush waits for another connection's write lock", () =>
+  withSqlite({ clock }, async (store, folder) => {
+    const outside = new DatabaseSync(`${folder}/pairs-1.db`);
+    outside.exec("BEGIN IMMEDIATE");
+    store.put("default", bytes("key"), bytes("value"));
+    await store.commit(1, []);
+    const synced = store.durability.sync();
+    await waitFor("the blocked flush", () => obstacleOf(store.durability)?.blocksWrites === true);
+    assertEquals(obstacleOf(store.durability)?.cause, "connection");
+    outside.close();
+    assertEquals([await synced, obstacleOf(store.durability)], [1, null]);
+  }));
+
+test("a commit at a quota changes nothing, and succeeds once the quota is raised", () => {
+  const writer = new WritingConnection(`${tempDirectory()}/pairs-1.db`, 1 << 20);
+  const commit = (): boolean => writer.commit(new Uint8Array(), { cleared: [], index: 1, records: [] });
+  const [{ exec }, { writeSync }] = [DatabaseSync.prototype, fs];
+  DatabaseSync.prototype.exec = function (sql) {
+    if (sql === "COMMIT") throw new Error("disk I/O error");
+    exec.call(this, sql);
+  };
+  fs.writeSync = () => {
+    throw Object.assign(new Error("EDQUOT: unknown error, write"), { code: "EDQUOT" });
+  };
+  try {
+    assertEquals([commit(), writer.status.applied, writer.status.commitObstacle], [false, 0, "quota"]);
+  } finally {
+    DatabaseSync.prototype.exec = exec;
+    fs.writeSync = writeSync;
+  }
+  assertEquals([commit(), writer.status.applied, writer.status.commitObstacle], [true, 1, null]);
+  writer.close();
+});
+
+test("the empty file that a client creates for a wrong name does not replace the database", async () => {
+  const folder = tempDirectory();
+  const store = await openSqlite(folder);
+  await store.commit(1, []);
+  await store.close();
+  fs.writeFileSync(`${folder}/pairs-2.db`, "");
+  const again = await openSqlite(folder);
+  await again.close();
+  assertEquals(again.durability.index, 1);
+});
