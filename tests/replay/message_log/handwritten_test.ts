@@ -132,6 +132,7 @@ describe("the comparison with the reducer", () => {
   it("runs the invariants", () => {
     const header = '{"nodes":[{"id":1,"term":1,"log":["a"]},{"id":2,"term":1,"log":["b"]}]}';
     assertEquals(violations(header, campaign(1)), ["1 invariant"]);
+    assertStringIncludes(right(checkLog([header, campaign(1)])).violations[0].message, 'has 1/1 normal "b"');
     // Without a header the initial state is a guess, so a later state cannot contradict it.
     assertEquals(violations(campaign(1), '{"node":1,"state":{"term":1,"log":["a"]}}'), []);
   });

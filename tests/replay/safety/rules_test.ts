@@ -56,6 +56,13 @@ describe("safety rules", () => {
     assertEquals(violationsAfterStart(...elected, append("3>1", 2, [1, 1])), ["10 log-matching 9"]);
   });
 
+  it("log-matching blames one leader for both entries only if its term has no other", () => {
+    const causeWith = (link: string): string | undefined =>
+      right(checkLog([...START, append(link, 1, [0, 0], 'term:1 data:"x"')])).violations.at(-1)?.cause;
+    assertStringIncludes(causeWith("1>3") ?? "", "Leader 1 sent both");
+    assertStringIncludes(causeWith("3>2") ?? "", "Term 1 has two leaders");
+  });
+
   it("leader-without-majority does not count rejections", () => {
     assertEquals(violationsAfterStart(request("2>3", 2), `${vote("3>2", 2)}reject:true`, heartbeat("2>3", 2)), [
       "8 leader-without-majority 6,7",

@@ -31,10 +31,13 @@ export function footprintOf({ data }: Entry): number {
   return 400 + data.length;
 }
 
-/** Formats an entry as `index/term type [bytes]`. */
+/** Formats an entry as `index/term type [bytes]`, or with its command in quotes if that is text. */
 export function describeEntry(entry: Entry | EntryId): string {
   if (!("data" in entry)) return position(entry);
   const { data, type } = entry;
+  const text = type === "normal" ? new TextDecoder().decode(data) : "";
+  const isText = /\p{L}/u.test(text) && !/[\p{C}\ufffd]/u.test(text);
+  if (isText) return `${position(entry)} ${type} ${JSON.stringify(text)}`;
   const bytes = hasHash(data) ? `${data.length} bytes with hash ${hexadecimal(payloadHash(data))}` : [...data];
   return `${position(entry)} ${type} [${bytes}]`;
 }

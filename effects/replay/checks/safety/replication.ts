@@ -1,7 +1,7 @@
 // The safety rules for appends and acknowledgements (§5.3).
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../../core/message.ts";
-import { entryFacts, withEntryFacts } from "./entry_table.ts";
+import { type EntryFacts, entryFacts, withEntryFacts } from "./entry_table.ts";
 import {
   answeredRequest,
   type CheckResult,
@@ -17,7 +17,7 @@ import {
   updateTerm,
   withRequest,
 } from "./evidence.ts";
-import { insert, lookup } from "./int_map.ts";
+import { descending, insert, lookup } from "./int_map.ts";
 import { describePosition, leaderEntry } from "./leader_logs.ts";
 import { recordResponse } from "./miscounts.ts";
 import { type SafetyViolation, violation } from "./rules.ts";
@@ -67,8 +67,9 @@ function checkEntry(
   evidence: Evidence,
   entry: Entry,
   previousTerm: number | null,
-  { from, term: sentIn, to: receiver }: Header,
+  message: Header,
 ): CheckResult {
+  const { term: sentIn, to: receiver } = message;
   const { line } = evidence;
   const { index, term } = entry;
   const { base, entries } = termFacts(evidence, term);
@@ -80,20 +81,15 @@ function checkEntry(
     : differ(known.previousTerm, previousTerm)
     ? `predecessors of terms ${known.previousTerm} and ${previousTerm}`
     : null;
-  const proof = [{ line: known.line, note: "the entry is first sent" }];
-  const followsOwnEntry = previousTerm !== null && previousTerm < (known.previousTerm ?? 0) &&
-    nodeFacts(evidence, from, previousTerm).hasLed;
-  const change = followsOwnEntry
-    ? `As follower it kept its own conflicting entry of term ${previousTerm}: it does not truncate its log at a conflict, or does not compare prevLogTerm.`
-    : ENTRY_CHANGED;
-  const cause = known.sentIn === sentIn
-    ? `Leader ${from} sent both. ${LEADER_CONTRADICTS_ITSELF}`
-    : known.receivers.includes(from)
-    ? `Node ${from} was sent the first one, and sends the second. ${change}`
-    : undefined;
-  const violations = conflict === null
-    ? []
-    : [violation("log-matching", line, `two entries at ${describePosition(entry)} have ${conflict}`, proof, cause)];
+  const violations = conflict === null ? [] : [
+    violation(
+      "log-matching",
+      line,
+      `two entries at ${describePosition(entry)} have ${conflict}`,
+      [{ line: known.line, note: "the entry is first sent" }],
+      causeOfConflict(evidence, known, previousTerm, message),
+    ),
+  ];
   if (known.receivers.includes(receiver)) return [evidence, violations];
   const startsTerm = known.receivers.length === 0 && previousTerm !== null && previousTerm < term;
   const after = updateTerm(evidence, term, {
@@ -101,6 +97,30 @@ function checkEntry(
     base: startsTerm ? { index: index - 1, term: previousTerm, line } : base,
   });
   return [after, violations];
+}
+
+/** Undefined if the rule's usual cause fits best. */
+function causeOfConflict(
+  evidence: Evidence,
+  known: EntryFacts,
+  previousTerm: number | null,
+  { from, term }: Header,
+): string | undefined {
+  if (known.sentIn === term) {
+    const hasRival = [...descending(evidence.nodes)].some(([id]) =>
+      id !== from && nodeFacts(evidence, id, term).hasLed
+    );
+    return hasRival
+      ? `Term ${term} has two leaders, and each creates its own entries.`
+      : `Leader ${from} sent both. ${LEADER_CONTRADICTS_ITSELF}`;
+  }
+  if (!known.receivers.includes(from)) return undefined;
+  const followsOwnEntry = previousTerm !== null && previousTerm < (known.previousTerm ?? 0) &&
+    nodeFacts(evidence, from, previousTerm).hasLed;
+  const change = followsOwnEntry
+    ? `As follower it kept its own conflicting entry of term ${previousTerm}: it does not truncate its log at a conflict, or does not compare prevLogTerm.`
+    : ENTRY_CHANGED;
+  return `Node ${from} was sent the first one, and sends the second. ${change}`;
 }
 
 function differ(a: number | null, b: number | null): boolean {
