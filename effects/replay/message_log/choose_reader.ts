@@ -46,7 +46,9 @@ const LOOSE_MESSAGE =
 /** The start of a line that only a native log is likely to have. */
 const NATIVE_START = /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/;
 /** A field that only a native header has. `recordLog` always writes it. */
-const DISK_FIELD = /^[\s[]*(?:\{.*)?"disk"\s*:\s*"(?:logged|instant)"/;
+const DISK_FIELD = /^[\s[]*(?:\{.*)?"disk"\s*:\s*"(?:logged|instant)"/i;
+/** The header of `recordLog`, after a prefix or a banner. */
+const EMBEDDED_HEADER = /\{"version":"1\.\d+","nodes":\[/;
 const NODE_LIST = /^[\s[{]*"nodes": ?\[/;
 const GO_FAILURE = /^--- FAIL: |"Action":"fail"|^panic: /;
 
@@ -76,6 +78,7 @@ type Fact =
   // The others are collected only once the log is not valid as a native one.
   | "unreadable"
   | "marker"
+  | "embeddedHeader"
   | "trace"
   | "nodeList"
   | "looseHeader"
@@ -105,9 +108,20 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
     },
   };
   if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) return new LogReader(file);
-  if (hasForeignContent(facts)) return new ForeignReader(names);
+  if (hasForeignContent(facts)) return foreignReader(file, names, facts);
   if (resemblesNative(facts)) return new LogReader(file);
   throw noMessagesError(file, facts.seen.get("unreadable"), facts.seen.has("damagedMessage"));
+}
+
+/** Only the messages between peers are read then, so a log of `recordLog` gets a much weaker check. */
+function foreignReader(file: string, names: NodeNames, { seen }: Facts): ForeignReader {
+  const [reader, line] = [new ForeignReader(names), seen.get("embeddedHeader")];
+  if (line === undefined) return reader;
+  reader.notes.push(
+    `${file}:${line} has the header of recordLog, but other text precedes it, so the log is read as another ` +
+      "implementation's, without ticks, disk writes and restarts. For the whole check, write it to a file of its own.",
+  );
+  return reader;
 }
 
 // ---- Rules ----
@@ -241,6 +255,7 @@ class FactCollector implements Facts {
     const lacksLastEntry = events.some(({ happened }) => "rpc" in happened && happened.rpc.gap === GAPS.noLastEntry);
     this.#note("unreadable", events.some(isUnreadable));
     this.#note("marker", !this.seen.has("header") && line.startsWith("raftfold: test"));
+    this.#note("embeddedHeader", EMBEDDED_HEADER.test(line));
     this.#note("trace", isTraceLine(line));
     this.#note("finding", this.latest.has("trace") || GO_FAILURE.test(line));
     this.#note("nodeList", NODE_LIST.test(line));

@@ -178,6 +178,8 @@ export interface EventReader {
    * that argue from a missing message.
    */
   readonly gap?: string | null;
+  /** Remarks on why the file is read in this format. */
+  readonly notes?: readonly string[];
   take(text: string): readonly LogEvent[];
   /** Call after the last line. It may return events that were waiting for further lines. */
   finish(): readonly LogEvent[] | void;

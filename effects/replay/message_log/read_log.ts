@@ -404,7 +404,7 @@ function* replayFiles(
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader
     ? describeNative(reader, events, merged !== null)
-    : { native: null, notes: [] };
+    : { native: null, notes: reader.notes ?? [] };
   const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
     FORMATS[reader.format].gap ?? reader.gap ?? []
   );

@@ -39,6 +39,7 @@ const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?g
 
 export class ForeignReader implements EventReader {
   skippedLines = 0;
+  readonly notes: string[] = [];
   latestLines: (JoinedLine & { readonly isUnknown: boolean })[] = [];
   #isLineUnknown = false;
   readonly #names: NodeNames;
