@@ -18,7 +18,7 @@
  * assertEquals(E.isRight(restarted) && restarted.right[0].term, 1);
  * ```
  *
- * `docs/reference/reducer.md` has the contract for hosts, and `docs/examples/host.ts` is a complete one.
+ * `docs/reference/reducer.md` has the contract for hosts, and `docs/guides/own-host.md` has a complete one.
  *
  * @module
  */

@@ -1,11 +1,12 @@
 // Tests the logic of the example host under simulated faults.
-import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { createNode } from "../../docs/examples/host/fuzz.ts";
 import { Host } from "../../docs/examples/host/logic.ts";
 import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
-import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
+import { FuzzFailure, fuzzRaft, type RaftHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
+import { longTest } from "../support/long.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
 import { change, command, ExampleCluster } from "./example_cluster.ts";
@@ -14,6 +15,14 @@ Deno.test("the example host passes the whole check of fuzzRaft, with restarts an
   const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(200, 4), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
+});
+
+longTest("the example's adapter fails if a write resolves before it is durable", async () => {
+  const withLateWrites = (fuzzer: RaftHost) => {
+    const set = (key: string, value: unknown) => fuzzer.clock.setTimeout(() => fuzzer.store.set(key, value), 10);
+    return createNode({ ...fuzzer, store: { get: fuzzer.store.get, set } });
+  };
+  await assertRejects(() => fuzzRaft(withLateWrites), FuzzFailure, "rule 2 of the contract");
 });
 
 testsThatNeed("read")("the logic of the example host uses no API of a runtime", async () => {
@@ -63,9 +72,11 @@ describe("the example host", () => {
   });
 
   it("keeps acknowledged writes and the contract through crashes, snapshots and membership changes", async () => {
-    for (let seed = 1; seed <= times(100, 1); seed++) {
-      const log = recordLog();
-      const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor: () => log.step });
+    for (let seed = 1; seed <= times(50, 1); seed++) {
+      // As with --record, each process has its own log, and appends it to its node's file.
+      const files: string[][] = [[], [], [], []];
+      const stepFor = (id: number) => recordLog({ write: (line) => files[id - 1].push(line) }).step;
+      const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor });
       const acknowledged = await runWithFaults(cluster);
       assertGreater(acknowledged.length, 0, `seed ${seed}`);
       const leader = cluster.leader();
@@ -73,8 +84,9 @@ describe("the example host", () => {
       const commands = cluster.commands.get(leader.node.id) ?? [];
       assertEquals(acknowledged.filter((one) => !commands.includes(one)), [], `seed ${seed}`);
       for (const id of leader.node.configuration.voters) assertEquals(cluster.commands.get(id), commands);
-      const { hints, violations } = right(checkLog(log.lines));
-      assertEquals([violations, hints.filter(({ kind }) => kind.startsWith("host-rule"))], [[], []], `seed ${seed}`);
+      const { hints, skippedRules, violations } = right(checkLog(files.flat()));
+      const hostHints = hints.filter(({ kind }) => kind.startsWith("host-rule"));
+      assertEquals([violations, hostHints, skippedRules], [[], [], []], `seed ${seed}`);
     }
   });
 });

@@ -27,6 +27,7 @@ import "../host/codecs_test.ts";
 import "../host/contract_test.ts";
 import "../host/example_browser_test.ts";
 import "../host/example_processes_test.ts";
+import "../host/example_replay_test.ts";
 import "../host/example_test.ts";
 import "../host/fold_persists_test.ts";
 import "../installing/jsr_test.ts";
