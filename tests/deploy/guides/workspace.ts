@@ -32,7 +32,7 @@ export interface WorkspaceOptions {
 export class Workspace {
   /** The name of the namespace and of the Compose project. */
   readonly name = `raftfold-test-${crypto.randomUUID().slice(0, 8)}`;
-  readonly project = Deno.makeTempDirSync({ prefix: "raftfold-test-" });
+  readonly project = Deno.makeTempDirSync({ prefix: "raftfold-deploy-" });
   /** The working directory of the guides' commands. */
   readonly clone = `${this.project}/raftfold`;
   /** The variables of every command. Until a part creates its namespace, `kubectl` has no configuration. */
