@@ -22,6 +22,7 @@ const PARTIAL_ENTRIES = {
 };
 
 const { dependencies, exports } = JSON.parse(readFileSync("package.json", "utf8"));
+const ENTRY_PATHS = Object.keys(exports).filter((name) => name !== "./package.json").map(pathOf);
 
 const common = {
   cwd: resolve(MODULES),
@@ -54,7 +55,7 @@ export default [
       { ...library, dir: "..", format: "esm" },
       // For loaders that cannot `require` an ES module: Jest, and Node before 20.19. All others match an earlier
       // condition in package.json, so that `require` and `import` share one copy there.
-      { ...library, dir: "../cjs", format: "cjs", strict: true, esModule: true, dynamicImportInCjs: false },
+      { ...library, dir: "../cjs", format: "cjs", strict: true, dynamicImportInCjs: false, intro: moduleMark },
     ],
   },
   // These are bundles already. Printing them again drops their comments and unused code.
@@ -67,9 +68,23 @@ export default [
 
 /** Unlike `input`, this keeps internal names out of the entry points' exports. */
 function emitEntries() {
-  for (const path of Object.keys(exports).filter((name) => name !== "./package.json").map(pathOf)) {
+  for (const path of ENTRY_PATHS) {
     this.emitFile({ type: "chunk", id: `./${path}`, fileName: path, preserveSignature: "strict" });
   }
+}
+
+/**
+ * Without `__esModule`, a compiler's `import * as` copies the exports, so a test that replaces one has no effect on the
+ * program. Rolldown's option `esModule` skips the entry points that are emitted as chunks.
+ *
+ * With the mark, a compiled default import reads `default`. It was the whole module in 0.9.0, which had no mark.
+ */
+function moduleMark({ fileName }) {
+  if (!ENTRY_PATHS.includes(fileName)) return "";
+  return [
+    'Object.defineProperty(exports, "__esModule", { value: true });',
+    'Object.defineProperty(exports, "default", { value: exports, configurable: true, writable: true });',
+  ].join("\n");
 }
 
 /** The path of an entry point below `dist`. */

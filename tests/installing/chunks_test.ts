@@ -54,6 +54,15 @@ Deno.test("the chunks of the npm package", {
     }
   });
 
+  await t.step("a compiler's `import * as` and its default import both get the CommonJS module itself", async () => {
+    const source = `
+      import { createRequire } from "node:module";
+      const isMarked = (module) => module.__esModule === true && module.default === module;
+      const paths = ${JSON.stringify(ENTRIES.map(([, path]) => fileURLToPath(built(path, "cjs"))))};
+      console.log(JSON.stringify(paths.filter((path) => !isMarked(createRequire(import.meta.url)(path)))));`;
+    assertEquals(await evaluate(source), []);
+  });
+
   // Browsers have no `node:` modules, and Node 20 has no SQLite.
   for (const specifier of ["node:", "node:sqlite"]) {
     await t.step(`an entry point imports ${specifier} only if its source does`, () => {
