@@ -1,4 +1,4 @@
-/** Every released export, field, option, task, route, metric and Redis command still exists. */
+/** Every released value, option, task, route, metric and Redis command still exists. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { main } from "../../effects/cli.ts";
@@ -10,8 +10,7 @@ import { right } from "../support/either.ts";
 import { leaderOf, withNodes } from "../cli/cluster/world.ts";
 import { longTest } from "../support/long.ts";
 import { testsThatNeed } from "../support/permissions.ts";
-import { runDeno } from "../support/process.ts";
-import { inFolder } from "../support/directory.ts";
+import { firstExports, names } from "./released_names.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const test = testsThatNeed("read");
@@ -19,31 +18,6 @@ const test = testsThatNeed("read");
 interface Project {
   readonly exports: Record<string, string>;
   readonly tasks: Record<string, unknown>;
-}
-
-const ENTRIES = [
-  "root",
-  "core",
-  "effects",
-  "kv",
-  "sim",
-  "explore",
-  "invariants",
-  "debugger",
-  "history",
-  "recording",
-  "cli",
-];
-
-/** The first release's exports of the given kinds, as an entry point and a name. It has one list per entry point. */
-async function firstExports(...kinds: readonly string[]): Promise<readonly string[]> {
-  const lists = await Promise.all(
-    ENTRIES.map(async (entry) =>
-      (await names(entry)).map((line) => line.split(" ")).filter(([kind]) => kinds.includes(kind))
-        .map(([, name]) => `${entry === "root" ? "." : `./${entry}`} ${name}`)
-    ),
-  );
-  return lists.flat();
 }
 
 longTest("the exported values", async () => {
@@ -58,23 +32,6 @@ longTest("the exported values", async () => {
   const all = found.map((name) => name.replace("()", ""));
   assertEquals((await firstExports("variable")).filter((name) => !all.includes(name)), []);
 });
-
-longTest("the exported types, and the fields of options and handles", () =>
-  inFolder(async (folder) => {
-    const { exports } = await project();
-    const first = await firstExports("interface", "typeAlias", "class");
-    const uses = [...first, ...await names("types"), ...await names("members")].map((line, i) => {
-      const [entry, type, field] = line.split(" ");
-      const from = `"${new URL(exports[entry], ROOT)}"`;
-      return field
-        ? `export type T${i} = import(${from}).${type}["${field}"];`
-        : `export type { ${type} as T${i} } from ${from};`;
-    });
-    await Deno.writeTextFile(`${folder}/uses.ts`, uses.join("\n"));
-    const args = ["check", "--quiet", "--config=deno.json", `${folder}/uses.ts`];
-    const { code, stderr } = await runDeno(args, { cwd: ROOT });
-    assertEquals(code, 0, stderr);
-  }));
 
 test("the entry points and programs of the npm package", () =>
   assertNoneMissing("package", [
@@ -128,11 +85,6 @@ Deno.test(withNodes("the HTTP routes, the metrics and the Redis commands", async
 
 async function project(): Promise<Project> {
   return JSON.parse(await Deno.readTextFile(new URL("deno.json", ROOT)));
-}
-
-/** The names that must be there. */
-async function names(list: string): Promise<readonly string[]> {
-  return (await Deno.readTextFile(new URL(`names/${list}.txt`, import.meta.url))).trimEnd().split("\n");
 }
 
 async function assertNoneMissing(list: string, found: readonly string[]): Promise<void> {

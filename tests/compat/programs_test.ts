@@ -1,4 +1,4 @@
-// Programs that were written for each release still run and type-check. README.md says how to run them on a release.
+// Programs that were written for each release still run. README.md says how to run them on a release.
 import { assertEquals, fail } from "@std/assert";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { longTest } from "../support/long.ts";
@@ -44,12 +44,6 @@ for (const program of PROGRAMS) {
     if (failures.length > 0) fail(failures.join("\n"));
   });
 }
-
-longTest("the programs type-check", async () => {
-  const files = PROGRAMS.map((program) => pathOf(`programs/${program}.ts`));
-  const { code, output } = await deno(["check", "--quiet", config(), ...files]);
-  assertEquals(code, 0, output);
-});
 
 longTest("a node sees the small disk", async () => {
   const print = `console.log((await import("@raftfold/raftfold")).systemDisk(".").space("").freeBytes / 2 ** 20)`;

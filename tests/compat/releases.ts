@@ -15,9 +15,8 @@ export const RELEASES = {
   "0.6.0": { commit: "215da8bc", clusterVersion: 7 },
   "0.7.0": { commit: "8c39b64a", clusterVersion: 8 },
   "0.8.0": { commit: "abd4f89d", clusterVersion: 8 },
+  "0.9.0": { commit: "a8840fe6", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
-
-export const PREVIOUS_RELEASE: string = Object.values(RELEASES).at(-1)!.commit;
 
 /** Runs Git in this repository. Returns its output, or null if it fails. */
 export function git(...args: readonly string[]): string | null {

@@ -92,10 +92,11 @@ for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0",
 }
 
 // `rare` has a probation, a resignation and a commit notice. `early` has elections without a tick, and a waived lease.
+// `checked` has messages that no correct peer sends.
 const RECORDINGS = [
   ...["ec0f4964/recordings-rare", "247f0fe0/recordings-rare", "247f0fe0/recordings-early"],
   ...["215da8bc/recordings-early", "215da8bc/recordings-reasons", "8c39b64a/recordings-short-lease"],
-  "abd4f89d/recordings-long-timeout",
+  ...["abd4f89d/recordings-long-timeout", "a8840fe6/recordings-checked"],
 ];
 
 for (const name of RECORDINGS) {
@@ -128,6 +129,7 @@ const QUICKSTARTS = [
   ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `ec0f4964/quickstart${kind}`),
   ...["", "-upgraded", "-unwritten", "-recovered"].map((kind) => `247f0fe0/quickstart${kind}`),
   ...["215da8bc/quickstart", "215da8bc/quickstart-upgraded", "8c39b64a/quickstart", "8c39b64a/quickstart-upgraded"],
+  "a8840fe6/quickstart",
 ];
 
 for (const name of QUICKSTARTS) {
@@ -342,7 +344,11 @@ interface StoredWorkers {
 }
 
 // Killed workers of `startJob`, with and without `dataDir`.
-for (const name of ["abd4f89d/workers-local", "abd4f89d/workers-cluster"]) {
+const WORKERS = ["abd4f89d", "a8840fe6"].flatMap((
+  release,
+) => [`${release}/workers-local`, `${release}/workers-cluster`]);
+
+for (const name of WORKERS) {
   longTest(
     `the workers of ${name} find their data, and get a higher fence`,
     () =>
@@ -417,39 +423,65 @@ for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a", "abd4f89d"]) {
+for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a", "abd4f89d", "a8840fe6"]) {
   longTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
-      withStored<Record<string, unknown>>(`${release}/message-logs.tar.br`, async (folder, expected) => {
-        for (const [file, nodes] of Object.entries(expected)) {
-          const folded = [...right(foldLog(await Deno.readTextFile(`${folder}/${file}`)))];
-          const found = folded.map(([id, { commit, configuration, log, role, term }]) => {
-            const { index, term: lastTerm } = log.last;
-            const data = index < log.first ? "" : log.at(index).data.toHex();
-            return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
-          });
-          assertEquals(Object.fromEntries(found), nodes, file);
-          await run("replay", `${folder}/${file}`);
-        }
-      }),
+      withStored<Record<string, { readonly verdict?: Verdict }>>(
+        `${release}/message-logs.tar.br`,
+        async (folder, expected) => {
+          for (const [file, { verdict, ...nodes }] of Object.entries(expected)) {
+            const folded = [...right(foldLog(await Deno.readTextFile(`${folder}/${file}`)))];
+            const found = folded.map(([id, { commit, configuration, log, role, term }]) => {
+              const { index, term: lastTerm } = log.last;
+              const data = index < log.first ? "" : log.at(index).data.toHex();
+              return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
+            });
+            assertEquals(Object.fromEntries(found), nodes, file);
+            if (verdict === undefined) await run("replay", `${folder}/${file}`);
+            else assertEquals(withDistinctRules(await verdictOn(`${folder}/${file}`)), verdict, file);
+          }
+        },
+      ),
   );
 }
 
-// `statements-fuzzed` has logs of `fuzz` with crashes and snapshots.
-for (const name of ["215da8bc/statements", "8c39b64a/statements", "abd4f89d/statements-fuzzed"]) {
+// `statements-fuzzed` has logs of `fuzz` with crashes and snapshots, and `statements-hosted` those of a host.
+const STATEMENTS = [
+  "215da8bc/statements",
+  "8c39b64a/statements",
+  "abd4f89d/statements-fuzzed",
+  "a8840fe6/statements-hosted",
+];
+
+for (const name of STATEMENTS) {
   longTest(
     `logs with the stated lines of ${name} get the same verdicts`,
     () =>
       withStored<Record<string, unknown>>(`${name}.tar.br`, async (folder, expected) => {
         for (const [file, verdict] of Object.entries(expected)) {
-          const output = new CapturedOutput();
-          const code = await main(["replay", "--json", `${folder}/${file}`], output);
-          const violations: readonly { readonly rule: string }[] = JSON.parse(output.lines.join("\n")).violations;
-          assertEquals({ code, violations: violations.map(({ rule }) => rule) }, verdict, file);
+          const found = await verdictOn(`${folder}/${file}`);
+          assertEquals(name.startsWith("a8840fe6") ? withDistinctRules(found) : found, verdict, file);
         }
       }),
   );
+}
+
+interface Verdict {
+  readonly code: number;
+  readonly violations: readonly string[];
+}
+
+async function verdictOn(log: string): Promise<Verdict> {
+  const output = new CapturedOutput();
+  const code = await main(["replay", "--json", log], output);
+  const violations: readonly { readonly rule: string }[] = JSON.parse(output.lines.join("\n")).violations;
+  return { code, violations: violations.map(({ rule }) => rule) };
+}
+
+/** The verdicts of a8840fe6 list each rule once, in alphabetical order. */
+function withDistinctRules({ code, violations }: Verdict): Verdict {
+  return { code, violations: [...new Set(violations)].sort() };
 }
 
 /** Runs `work` on simulated time with an in-memory network, and closes what it has added to `opened`. */
