@@ -12,6 +12,7 @@ import { useCurrentBuild } from "./current_page.ts";
 const BROWSER_PATH = isThorough && isGranted("read", "write", "run", "env", "net") &&
     Deno.permissions.querySync({ name: "sys" }).state === "granted"
   ? await find([
+    "/usr/bin/chromium-headless-shell", // opens a page with much less CPU time than the full browser
     "/usr/bin/chromium",
     "/usr/bin/chromium-browser",
     "/usr/bin/google-chrome",
