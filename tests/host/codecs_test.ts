@@ -2,7 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
-import type * as t from "io-ts";
+import * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { bootstrap, DEFAULT_OPTIONS, type PeerMessage } from "../../core/mod.ts";
 import { peerMessageFor, Persist } from "../../effects/host/mod.ts";
@@ -104,6 +104,12 @@ describe("Persist", () => {
 });
 
 describe("io-ts's PathReporter", () => {
+  it("leaves out the path within the caller's own codec", () => {
+    const reportOn = (json: unknown) => PathReporter.report(t.array(peerMessageFor(1)).decode([json]));
+    assertEquals(reportOn({ type: "Vote" }), ["unknown message type"]);
+    assertEquals(reportOn({ type: "Heartbeat" }), ['"from" is invalid: it is missing, but a Heartbeat requires it']);
+  });
+
   it("names each invalid field of a public codec, and only once", () => {
     const node = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]));
     const samples: readonly (readonly [t.Mixed, unknown])[] = [

@@ -3,8 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { previewJson } from "./json_struct.ts";
 
-/** The errors whose message already starts with the path of their field. */
-const WITH_PATH = new WeakSet<t.ValidationError>();
+/** For each error whose message starts with a path, the message without it. */
+const REASONS = new WeakMap<t.ValidationError, string>();
 
 /** Describes the most deeply nested error, with the path of its field. */
 export function describeErrors(errors: t.Errors): string {
@@ -18,31 +18,39 @@ export function deepestError(errors: t.Errors): t.ValidationError {
   return deepest;
 }
 
-/** The path of the invalid field, such as `prev.index`. */
-export function pathOf({ context }: t.ValidationError): string {
-  return context.map(({ key }) => key).filter((key, i) => key !== "" && !isAlternative(context, i)).join(".");
+/** The path of the invalid field, such as `prev.index`, without the first `depth` levels. */
+export function pathOf({ context }: t.ValidationError, depth = 0): string {
+  return context.map(({ key }) => key).filter((key, i) => i >= depth && key !== "" && !isAlternative(context, i)).join(
+    ".",
+  );
 }
 
-/** Makes each error message name its field. A public codec needs that, because io-ts's reporters print only the message. */
+/**
+ * Makes each error message name its field, by its path within this codec. A public codec needs that, because io-ts's
+ * reporters print only the message.
+ */
 export function withFieldPaths<A>({ encode, is, name, validate }: t.Type<A, unknown>): t.Type<A, unknown> {
-  const addPaths = E.mapLeft((errors: t.Errors) => errors.map(withPath));
-  return new t.Type<A, unknown>(name, is, (value, context) => addPaths(validate(value, context)), encode);
+  const validateWithPaths: t.Validate<unknown, A> = (value, context) => {
+    const result = validate(value, context);
+    return E.isRight(result) ? result : E.left(result.left.map((error) => withPath(error, context.length)));
+  };
+  return new t.Type<A, unknown>(name, is, validateWithPaths, encode);
 }
 
-function withPath(error: t.ValidationError): t.ValidationError {
+function withPath(error: t.ValidationError, depth: number): t.ValidationError {
   if (error.message === undefined) return error; // the reporters print the path of such an error
-  const described = { ...error, message: describeError(error) };
-  WITH_PATH.add(described);
+  const described = { ...error, message: describeError(error, depth) };
+  REASONS.set(described, REASONS.get(error) ?? error.message);
   return described;
 }
 
-function describeError(error: t.ValidationError): string {
+function describeError(error: t.ValidationError, depth = 0): string {
   const { context, message, value } = error;
-  const path = pathOf(error);
+  const path = pathOf(error, depth);
   const name = context.at(-1)?.type.name ?? "";
   const kind = name.startsWith("ReadonlyArray<") ? "array" : name.startsWith("{") ? "object" : name;
-  const why = message ?? `expected ${kind}, got ${previewJson(value)}`;
-  return path === "" || WITH_PATH.has(error) ? why : `"${path}" is invalid: ${why}`;
+  const why = REASONS.get(error) ?? message ?? `expected ${kind}, got ${previewJson(value)}`;
+  return path === "" ? why : `"${path}" is invalid: ${why}`;
 }
 
 /** Whether a path segment is the index of a union alternative, which would mean nothing to the user. */
