@@ -26,6 +26,7 @@ import "../cli/replay/diff_cluster_test.ts";
 import "../cli/replay/explain_command_test.ts";
 import "../cli/replay/explain_queries_test.ts";
 import "../cli/replay/foreign_log_test.ts";
+import "../cli/replay/heap_limit_test.ts";
 import "../cli/replay/message_log_test.ts";
 import "../cli/replay/progress_bars_test.ts";
 import "../cli/terminal/progress_test.ts";

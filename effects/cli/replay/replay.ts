@@ -24,7 +24,7 @@ import {
   MAX_FOLDED_LINES,
   type NotableEvent,
 } from "../../replay/message_log/log_summary.ts";
-import { type LogSource, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
+import { type LogSource, MAX_PAYLOAD_BYTES, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
 import {
   describeJoining,
   describeReport,
@@ -47,6 +47,7 @@ import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
+import { requireFreeHeap } from "./heap_limit.ts";
 import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
@@ -266,7 +267,7 @@ function replayLogs(
 /** The number of checked lines between two updates of the progress bar. */
 const LINES_PER_UPDATE = 4_096;
 
-/** Each byte counts twice in `bar`: when it is read, and when its line is checked. */
+/** Each byte counts twice in `bar`: when it is read, and when its line is merged and checked. */
 async function foldFiles(
   files: readonly string[],
   step: Reducer | undefined,
@@ -274,9 +275,16 @@ async function foldFiles(
 ): Promise<readonly FoldedLog[]> {
   const counts = files.map(() => ({ bytes: 0, lines: 0 }));
   const total = (unit: "bytes" | "lines"): number => counts.reduce((sum, count) => sum + count[unit], 0);
-  let [checkedLines, latestLine] = [0, 0];
-  const showProgress = (): void =>
-    bar.show(Math.round(total("bytes") * (1 + Math.min(1, checkedLines / (total("lines") || 1)))), total("lines"));
+  let [checkedLines, latestLine, mergedLines] = [0, 0, 0];
+  const showProgress = (): void => {
+    requireFreeHeap();
+    const share = (checkedLines + mergedLines) / (total("lines") || 1) / (mergedLines > 0 ? 2 : 1);
+    bar.show(Math.round(total("bytes") * (1 + Math.min(1, share))), total("lines"));
+  };
+  const onProgress = (merged: number): void => {
+    mergedLines += merged;
+    showProgress();
+  };
   await bar.ready();
   const sources = files.map((name, i): LogSource => ({
     name,
@@ -287,7 +295,6 @@ async function foldFiles(
         // A file is read several times, but only its longest pass counts.
         count.lines += lines.length;
         if (count.lines > counts[i].lines) counts[i] = count;
-        showProgress();
       }
     },
   }));
@@ -303,7 +310,7 @@ async function foldFiles(
         for (const step of steps) story.take(step, isExact);
       },
     };
-  }, { step });
+  }, { step, onProgress, maxPayloadBytes: MAX_PAYLOAD_BYTES });
   return logs.map(({ isRecorded, joining, nodes: all, report, story: { groups, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration

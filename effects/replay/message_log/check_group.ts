@@ -83,6 +83,9 @@ export interface GroupOptions extends ReplayHooks {
     readonly isStartAssumed: boolean;
     /** Whether the events of several processes were merged by cause. That marks the messages from lost endings. */
     readonly isJoined: boolean;
+    /** What the reader has seen, which saves passes over a long log. */
+    readonly hasStatements: boolean;
+    readonly nodes: readonly NodeId[];
     readonly disk: DiskMode;
   } | null;
   readonly names: NodeNames;
@@ -123,13 +126,18 @@ export interface GroupResult {
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
   events.forEach((event, i) => check.take(event, i));
-  const applied = checkApplied(events, options);
+  const applied = checkApplied(withStatements(events, options), options);
   const disorder = options.driven === undefined ? [] : checkOrder(events, options.driven, options.indexOffset);
   check.finish([...disorder, ...applied.violations]);
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
   return { gap, violations, deviations, hints, hostHints, voters, leaders, skippedRules, notes, nodes };
+}
+
+/** The events for a check that has nothing to do unless the log has statements. */
+export function withStatements(events: Events, { native }: Pick<GroupOptions, "native">): Events {
+  return native?.hasStatements === false ? LazyList.of([]) : events;
 }
 
 /** The rules that rely on a node to keep its state. */
@@ -209,13 +217,13 @@ class GroupCheck implements GroupResult {
     // A default log has little but elections, and a survey of each would only confirm that it is partial.
     if (FORMATS[format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
     const voters = this.#surveyEvents(events);
-    this.#isTraced = events.some(({ happened }) => "step" in happened);
+    this.#isTraced = native === null && events.some(({ happened }) => "step" in happened);
     const gap = this.#gapBeforeDoubt === undefined
       ? survey.whyPartial(native?.isRecorded ? "recorder" : format === "raftfold" ? "person" : "other")
       : this.#gapBeforeDoubt;
     this.gap = options.gap ?? gap;
     const header = native === null ? undefined : voters;
-    const majorities = this.#majorities = new Majorities(events, survey, {
+    const majorities = this.#majorities = new Majorities(withStatements(events, options), survey, {
       ...options,
       header,
       isRecorded: native?.isRecorded ?? false,

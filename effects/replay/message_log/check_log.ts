@@ -9,7 +9,14 @@ import { RecordingError } from "../recording/record.ts";
 import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { many } from "../common/describe.ts";
-import { checkGroup, type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks } from "./check_group.ts";
+import {
+  checkGroup,
+  type GroupOptions,
+  type GroupResult,
+  MAX_NODES,
+  type ReplayHooks,
+  withStatements,
+} from "./check_group.ts";
 import { FORMATS } from "./formats.ts";
 import { showsUnsentEntry, withOrderChecked } from "./foreign/call_order.ts";
 import { GAPS } from "./gaps.ts";
@@ -189,12 +196,12 @@ function checkSection(
   const merged = log.isMerged || isOneRun ? null : mergeConcatenated(logged);
   const isRegrouped = merged !== null && merged !== logged;
   const check = (all: Events): readonly CheckedGroup[] => {
-    const ids = new Set<NodeId>();
-    for (const event of all) for (const id of nodesOf(event)) ids.add(id);
+    const ids = new Set<NodeId>(log.native?.nodes);
+    for (const event of log.native === null ? all : []) for (const id of nodesOf(event)) ids.add(id);
     const nodes = [...ids].sort((a, b) => a - b);
     const isStray = ({ happened }: LogEvent): boolean =>
       "voters" in happened && !happened.voters.some((id) => ids.has(id));
-    const related = all.filter((event) => !isStray(event));
+    const related = withStatements(all, log).some(isStray) ? all.filter((event) => !isStray(event)) : all;
     const events = withoutUnclearVoters(related, nodes, log, notes);
     if (related !== all && (nodes.length > 0 || (test === null && log.tests.length > 0))) notes.add(STRAY_VOTERS);
     if (nodes.length === 0 && !events.some(({ happened }) => "applied" in happened)) return [];

@@ -1,34 +1,21 @@
 // Stores events as rows of integers. The checker makes many passes over a log, and as objects a million RPCs take over
-// a gigabyte.
+// a gigabyte. A line of `recordLog` takes about ten bytes here.
 //
 // Most events differ from an earlier one only in their line, time, terms, indexes and entries. A row holds those, and
 // refers to the earlier event, its template, for all other fields. A new field of a message, a reply or an RPC must get
 // a column, or be added to the values that select the template.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry } from "../../../core/entry.ts";
+import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
+import { flagsOf } from "../../runtime/wire/message_table.ts";
 import { isSameEntry } from "../checks/invariants/entries.ts";
 import { LazyList } from "../common/lazy_list.ts";
+import { PackedNumbers } from "../common/packed_numbers.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { detached, type Events, type LogEvent } from "./log_event.ts";
 import type { LoggedRpc, RpcRequest } from "./logged_rpc.ts";
-
-/** The columns. `DETAIL` refers to the entries of an append, or to whatever else is not a number. */
-const TEMPLATE = 0;
-const LINE = 1;
-const CAUSE_LINE = 2;
-const TERM = 3;
-const INDEX = 4;
-const LOG_TERM = 5;
-const COMMIT = 6;
-const DETAIL = 7;
-const ANSWER_TERM = 8;
-const ANSWER_INDEX = 9;
-const COLUMNS = 10;
-
-/** Rows are allocated in pages, because a growing array would leave copies of itself behind. */
-const PAGE_ROWS = 4_096;
+import type { MessageStore } from "./message_store.ts";
 
 /** Each follower gets a copy of an entry, and retries make more. They are shared within this range of indexes. */
 const RECENT_ENTRIES = 4_096;
@@ -38,6 +25,10 @@ type Happened = LogEvent["happened"];
 interface Template extends Pick<LogEvent, "node" | "resembles" | "writer"> {
   /** Null if the row's detail is the whole `happened`. */
   readonly like: Happened | null;
+  readonly hasTime: boolean;
+  readonly hasCause: boolean;
+  /** Whether the fields of the message are in the store. */
+  readonly isStored: boolean;
 }
 
 /** A tree that finds a template by the values of its fields, one after the other. */
@@ -50,56 +41,84 @@ function newBranch(): Branch {
   return { template: undefined, next: new Map() };
 }
 
-interface Page {
-  readonly cells: Int32Array;
-  /** By row, where the log has them. */
-  readonly times: number[];
-  readonly ids: string[];
+/** A column that only some rows set. The others repeat the previous value, which takes no room. */
+class Column extends PackedNumbers {
+  #latest = 0;
+
+  set(row: number, value: number): void {
+    while (this.length < row) this.push(this.#latest);
+    this.push(this.#latest = value);
+  }
 }
+
+const NO_ENTRIES: readonly Entry[] = [];
 
 export class EventPacker {
   #length = 0;
-  readonly #pages: Page[] = [];
-  /** The templates and details. */
+  readonly #store: MessageStore | null;
+  readonly #templates: Template[] = [];
+  readonly #tree: Branch = newBranch();
+  /** The entries of appends, and whatever else is neither a number nor in the store. */
   readonly #objects: unknown[] = [];
-  readonly #templates: Branch = newBranch();
+  /** By row, where the log has them. */
+  readonly #ids: string[] = [];
   /** By index modulo their number: the latest entries, and the latest lists that start there. */
   readonly #recentEntries = new Map<number, Entry>();
   readonly #recentLists = new Map<number, number>();
-  /** The row that is being written. */
-  readonly #row: number[] = new Array(COLUMNS);
+
+  readonly #template = new Column();
+  /** The line minus the row, which rarely changes. */
+  readonly #lineOffset = new Column();
+  readonly #time = new Column();
+  readonly #causeLine = new Column();
+  readonly #term = new Column();
+  readonly #index = new Column();
+  readonly #logTerm = new Column();
+  readonly #commit = new Column();
+  readonly #answerTerm = new Column();
+  readonly #answerIndex = new Column();
+  /** A position in the objects, and an address in the store. */
+  readonly #detail = new Column();
+  readonly #address = new Column();
+
+  /**
+   * Entries and local inputs go into `store`. Without one they stay objects, which suits the formats that resend entries
+   * often and need many passes.
+   */
+  constructor(store: MessageStore | null = null) {
+    this.#store = store;
+  }
 
   /** The events so far. */
   get events(): Events {
-    return new LazyList(this.#length, (i) => this.#read(this.#pages[Math.floor(i / PAGE_ROWS)], i % PAGE_ROWS));
+    this.#store?.flush();
+    return new LazyList(this.#length, (row) => this.#read(row));
   }
 
-  push({ at, causeLine = 0, happened, line, node, resembles, writer }: LogEvent): void {
-    const row = this.#row.fill(0);
-    const kind = this.#write(happened);
-    const isPacked = kind !== null && row.every((cell) => cell === (cell | 0));
-    if (!isPacked) row[DETAIL] = this.#keep(happened);
-    let branch = this.#templates;
-    for (const field of [...isPacked ? kind : [], resembles?.join(), writer, node]) {
-      branch = entryOf(branch.next, field, newBranch);
+  push({ at, causeLine, happened, line, node, resembles, writer }: LogEvent): void {
+    const row = this.#length;
+    const packed = this.#write(happened);
+    const kind = packed ?? this.#writeToStore(happened);
+    if (kind === null) this.#detail.set(row, this.#keep(happened));
+    const hasTime = at !== null;
+    const hasCause = causeLine !== undefined;
+    let branch = entryOf(this.#tree.next, 4 * node + 2 * Number(hasTime) + Number(hasCause), newBranch);
+    if (resembles !== undefined || writer !== undefined) {
+      branch = entryOf(branch.next, `${writer} ${resembles?.join()}`, newBranch);
     }
-    const template = branch.template ??= this.#keep(
-      { node, writer, resembles, like: isPacked ? happened : null } satisfies Template,
-    );
-    row[TEMPLATE] = template;
-    row[LINE] = line;
-    row[CAUSE_LINE] = causeLine;
-    const position = this.#length++ % PAGE_ROWS;
-    if (position === 0) this.#pages.push({ cells: new Int32Array(PAGE_ROWS * COLUMNS), times: [], ids: [] });
-    const { cells, ids, times } = this.#pages[this.#pages.length - 1];
-    for (let column = 0; column < COLUMNS; column++) cells[position * COLUMNS + column] = row[column];
-    if (at !== null) times[position] = at;
-    if ("rpc" in happened && happened.rpc.id !== undefined) ids[position] = detached(happened.rpc.id);
+    for (const field of kind ?? []) branch = entryOf(branch.next, field, newBranch);
+    const like = kind === null ? null : happened;
+    branch.template ??=
+      this.#templates.push({ node, writer, resembles, like, hasTime, hasCause, isStored: kind !== packed }) - 1;
+    this.#template.set(row, branch.template);
+    this.#lineOffset.set(row, line - row);
+    if (hasTime) this.#time.set(row, at);
+    if (hasCause) this.#causeLine.set(row, causeLine);
+    if ("rpc" in happened && happened.rpc.id !== undefined) this.#ids[row] = detached(happened.rpc.id);
+    this.#length++;
   }
 
-  /**
-   * Fills the row, and returns the values of the other fields. Returns null for a rare kind, which is kept as it is.
-   */
+  /** Fills the row, and returns the values of the other fields. Returns null for a kind that has no columns. */
   #write(happened: Happened): readonly unknown[] | null {
     if ("rpc" in happened) return this.#writeRpc(happened.rpc);
     const message = "message" in happened ? happened.message : "sent" in happened ? happened.sent : null;
@@ -107,17 +126,31 @@ export class EventPacker {
     if ("sent" in happened) kind?.push("sent", happened.isDropped);
     if (!("reply" in happened) || happened.reply === undefined) return kind;
     const { isOnSameLine, isPositive, match, term } = happened.reply;
-    this.#row[ANSWER_TERM] = term;
-    this.#row[ANSWER_INDEX] = match ?? 0;
+    this.#answerTerm.set(this.#length, term);
+    this.#answerIndex.set(this.#length, match ?? 0);
     kind?.push("reply", isPositive, isOnSameLine, match === null);
+    return kind;
+  }
+
+  #writeToStore(happened: Happened): readonly unknown[] | null {
+    if (!("message" in happened) || happened.reply !== undefined) return null;
+    const { message } = happened;
+    const address = this.#store?.add(message) ?? null;
+    if (address === null) return null;
+    this.#address.set(this.#length, address);
+    const kind: unknown[] = ["stored", message.type];
+    for (const name of flagsOf(message.type).names) kind.push(Reflect.get(message, name));
+    if (!("from" in message)) return kind;
+    this.#term.set(this.#length, message.term);
+    kind.push(message.from, message.to);
     return kind;
   }
 
   #writeRpc(rpc: LoggedRpc): readonly unknown[] | null {
     const { request, response } = rpc;
     const kind = request === null ? [] : this.#writeMessage(request);
-    this.#row[ANSWER_TERM] = response?.term ?? 0;
-    this.#row[ANSWER_INDEX] = response?.index?.value ?? 0;
+    this.#answerTerm.set(this.#length, response?.term ?? 0);
+    this.#answerIndex.set(this.#length, response?.index?.value ?? 0);
     kind?.push("rpc", response?.verdict, response?.answers, response?.index?.isMatch, response?.mayVoteIn);
     kind?.push(rpc.form, rpc.stage, rpc.isSequential, rpc.lacksResponse, rpc.isChunk, rpc.noEntries, rpc.omitsPrev);
     kind?.push(rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
@@ -125,37 +158,57 @@ export class EventPacker {
   }
 
   #writeMessage(message: Message): unknown[] | null {
-    if (!("from" in message) || ("read" in message && O.isSome(message.read))) return null;
-    const { from, to, type } = message;
-    const row = this.#row;
-    row[TERM] = message.term;
-    switch (type) {
-      case "Append":
-        row[INDEX] = message.prev.index;
-        row[LOG_TERM] = message.prev.term;
-        row[COMMIT] = message.commit;
-        row[DETAIL] = this.#keepEntries(message.entries);
-        return [type, from, to];
+    const row = this.#length;
+    switch (message.type) {
+      case "Append": {
+        const hasEntries = message.entries.length > 0;
+        if (hasEntries && this.#store !== null) return null;
+        this.#writePosition(message.term, message.prev);
+        this.#commit.set(row, message.commit);
+        if (hasEntries) this.#detail.set(row, this.#keepEntries(message.entries));
+        return [message.type, message.from, message.to, hasEntries];
+      }
       case "AppendResponse":
-        row[INDEX] = message.index;
-        if (O.isSome(message.hint)) row[DETAIL] = this.#keep(message.hint);
-        return [type, from, to, O.isSome(message.hint)];
+        this.#term.set(row, message.term);
+        this.#index.set(row, message.index);
+        if (O.isSome(message.hint)) {
+          this.#commit.set(row, message.hint.value.index);
+          this.#logTerm.set(row, message.hint.value.term);
+        }
+        return [message.type, message.from, message.to, O.isSome(message.hint)];
       case "RequestVote":
       case "RequestPreVote":
-        row[INDEX] = message.last.index;
-        row[LOG_TERM] = message.last.term;
-        return [type, from, to, message.transfer];
+        this.#writePosition(message.term, message.last);
+        return [message.type, message.from, message.to, message.transfer];
       case "RequestVoteResponse":
       case "RequestPreVoteResponse":
-        return [type, from, to, message.granted];
+        this.#term.set(row, message.term);
+        return [message.type, message.from, message.to, message.granted];
       case "Heartbeat":
-        row[COMMIT] = message.commit;
-        return [type, from, to, message.waivesLease, message.leaseEndsOnDisconnect];
+        if (O.isSome(message.read)) return null;
+        this.#term.set(row, message.term);
+        this.#commit.set(row, message.commit);
+        return [message.type, message.from, message.to, message.waivesLease, message.leaseEndsOnDisconnect];
       case "HeartbeatResponse":
-        return [type, from, to];
+        if (O.isSome(message.read)) return null;
+        this.#term.set(row, message.term);
+        return [message.type, message.from, message.to];
+      case "Persisted":
+        if (O.isSome(message.snapshot)) return null;
+        this.#writePosition(message.term, message.last);
+        return [message.type];
+      case "Applied":
+        this.#index.set(row, message.index);
+        return [message.type];
       default:
         return null;
     }
+  }
+
+  #writePosition(term: number, position: EntryId): void {
+    this.#term.set(this.#length, term);
+    this.#index.set(this.#length, position.index);
+    this.#logTerm.set(this.#length, position.term);
   }
 
   #keep(value: unknown): number {
@@ -169,7 +222,7 @@ export class EventPacker {
       this.#recentEntries.set(entry.index % RECENT_ENTRIES, entry);
       return entry;
     });
-    const slot = entries.length === 0 ? -1 : entries[0].index % RECENT_ENTRIES;
+    const slot = entries[0].index % RECENT_ENTRIES;
     let reference = this.#recentLists.get(slot) ?? -1;
     const known = this.#objects[reference] as readonly Entry[] | undefined;
     if (known?.length !== shared.length || shared.some((entry, i) => entry !== known[i])) {
@@ -178,13 +231,76 @@ export class EventPacker {
     return reference;
   }
 
-  #read({ cells, ids, times }: Page, position: number): LogEvent {
-    const row = position * COLUMNS;
-    const { like, node, resembles, writer } = this.#objects[cells[row + TEMPLATE]] as Template;
-    const detail = this.#objects[cells[row + DETAIL]];
-    const happened = like === null ? detail as Happened : readHappened(like, cells, row, detail, ids[position]);
-    const causeLine = cells[row + CAUSE_LINE] || undefined;
-    return { node, at: times[position] ?? null, line: cells[row + LINE], writer, causeLine, resembles, happened };
+  #read(row: number): LogEvent {
+    const { hasCause, hasTime, isStored, like, node, resembles, writer } = this.#templates[this.#template.get(row)];
+    const happened = like === null
+      ? this.#objects[this.#detail.get(row)] as Happened
+      : isStored && "message" in like
+      ? { message: this.#readStored(like.message, row) }
+      : this.#readHappened(like, row);
+    const at = hasTime ? this.#time.get(row) : null;
+    const causeLine = hasCause ? this.#causeLine.get(row) : undefined;
+    return { node, at, line: this.#lineOffset.get(row) + row, writer, causeLine, resembles, happened };
+  }
+
+  #readStored(like: Message, row: number): Message {
+    const header = "from" in like ? { ...like, term: this.#term.get(row) } : like;
+    return this.#store?.read(header, this.#address.get(row)) ?? like;
+  }
+
+  #readHappened(like: Happened, row: number): Happened {
+    if ("message" in like) {
+      const message = this.#readMessage(like.message, row);
+      if (like.reply === undefined) return { message };
+      const { isOnSameLine, isPositive } = like.reply;
+      const match = like.reply.match === null ? null : this.#answerIndex.get(row);
+      return { message, reply: { term: this.#answerTerm.get(row), isPositive, match, isOnSameLine } };
+    }
+    if ("sent" in like) return { ...like, sent: this.#readMessage(like.sent, row) as PeerMessage };
+    if (!("rpc" in like)) return like;
+    const { request, response } = like.rpc;
+    return {
+      rpc: {
+        ...like.rpc,
+        request: request && this.#readMessage(request, row) as RpcRequest,
+        response: response && {
+          ...response,
+          term: this.#answerTerm.get(row),
+          index: response.index && { ...response.index, value: this.#answerIndex.get(row) },
+        },
+        id: this.#ids[row],
+      },
+    };
+  }
+
+  #readMessage(like: Message, row: number): Message {
+    if (like.type === "Applied") return { type: "Applied", index: this.#index.get(row) };
+    const term = this.#term.get(row);
+    switch (like.type) {
+      case "Append": {
+        const entries = like.entries.length === 0 ? NO_ENTRIES : this.#objects[this.#detail.get(row)] as Entry[];
+        return { ...like, term, prev: this.#readPosition(row), entries, commit: this.#commit.get(row) };
+      }
+      case "AppendResponse": {
+        const hint = O.isNone(like.hint)
+          ? O.none
+          : O.some({ index: this.#commit.get(row), term: this.#logTerm.get(row) });
+        return { ...like, term, index: this.#index.get(row), hint };
+      }
+      case "RequestVote":
+      case "RequestPreVote":
+        return { ...like, term, last: this.#readPosition(row) };
+      case "Heartbeat":
+        return { ...like, term, commit: this.#commit.get(row) };
+      case "Persisted":
+        return { type: "Persisted", term, last: this.#readPosition(row), snapshot: O.none };
+      default:
+        return "from" in like ? { ...like, term } : like;
+    }
+  }
+
+  #readPosition(row: number): EntryId {
+    return { index: this.#index.get(row), term: this.#logTerm.get(row) };
   }
 }
 
@@ -192,51 +308,4 @@ export class EventPacker {
 function isCopy(a: Entry, b: Entry): boolean {
   const isLeftOut = a.data instanceof LeftOut || b.data instanceof LeftOut;
   return a.size === b.size && isSameEntry(a, b) && (a.data === b.data || !isLeftOut);
-}
-
-function readHappened(
-  like: Happened,
-  cells: Int32Array,
-  row: number,
-  detail: unknown,
-  id: string | undefined,
-): Happened {
-  const term = cells[row + ANSWER_TERM];
-  const index = cells[row + ANSWER_INDEX];
-  if ("message" in like) {
-    const message = readMessage(like.message as PeerMessage, cells, row, detail);
-    if (like.reply === undefined) return { message };
-    const { isOnSameLine, isPositive, match } = like.reply;
-    return { message, reply: { term, isPositive, match: match === null ? null : index, isOnSameLine } };
-  }
-  if ("sent" in like) return { ...like, sent: readMessage(like.sent, cells, row, detail) };
-  if (!("rpc" in like)) return like;
-  const { request, response } = like.rpc;
-  return {
-    rpc: {
-      ...like.rpc,
-      request: request && readMessage(request, cells, row, detail) as RpcRequest,
-      response: response && { ...response, term, index: response.index && { ...response.index, value: index } },
-      id,
-    },
-  };
-}
-
-function readMessage(like: PeerMessage, cells: Int32Array, row: number, detail: unknown): PeerMessage {
-  const term = cells[row + TERM];
-  const index = cells[row + INDEX];
-  const commit = cells[row + COMMIT];
-  switch (like.type) {
-    case "Append":
-      return { ...like, term, prev: { index, term: cells[row + LOG_TERM] }, entries: detail as Entry[], commit };
-    case "AppendResponse":
-      return { ...like, term, index, hint: O.isSome(like.hint) ? detail as typeof like.hint : O.none };
-    case "RequestVote":
-    case "RequestPreVote":
-      return { ...like, term, last: { index, term: cells[row + LOG_TERM] } };
-    case "Heartbeat":
-      return { ...like, term, commit };
-    default:
-      return { ...like, term };
-  }
 }

@@ -4,43 +4,35 @@
 // fetches the lines that the report quotes.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { isBlank, splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
-import { nodesInWords } from "../../runtime/words.ts";
-import { many } from "../common/describe.ts";
-import { previewJson } from "../recording/json_struct.ts";
 import type { Reducer } from "../recording/run.ts";
-import { lastUpTo } from "../common/binary_search.ts";
 import { LazyList } from "../common/lazy_list.ts";
-import type { ReplayHooks } from "./check_group.ts";
-import { checkEvents, type LogLines, type LogStory, type ParsedLog } from "./check_log.ts";
-import { chooseReader, NoMessages, noMessagesError, type Pass } from "./choose_reader.ts";
-import type { IndexBase } from "./foreign/index_base.ts";
+import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";
-import { countsTermsFromZero, type ResolvedRpcs, resolveRpcs, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
-import { FORMATS, LINE_TO_ADD } from "./formats.ts";
-import { GAPS } from "./gaps.ts";
-import { type JoinedFiles, joinLogs, type MergedFiles } from "./join/join_logs.ts";
-import { processLogsOf } from "./join/process_log.ts";
-import { type LoggedTest, TestReader } from "./test_output.ts";
-import {
-  type EventReader,
-  type Events,
-  isUnreadable,
-  type LogEvent,
-  MAX_LINE_CHARS,
-  NodeNames,
-  peerMessageOf,
-} from "./log_event.ts";
+import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
+import { joinLogs } from "./join/join_logs.ts";
+import { type JoinHooks, processLogsOf } from "./join/process_log.ts";
+import { TestReader } from "./test_output.ts";
+import { type EventReader, type Events, NodeNames } from "./log_event.ts";
 import { recordedHeaderStart } from "./native/log_line.ts";
+import { MessageStore } from "./message_store.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { EventPacker } from "./packed_events.ts";
-import { buildReport, citedLines, type Joining, type LogReport } from "./report.ts";
-import { type FilledSection, fillSections, writersOf } from "./sections.ts";
+import {
+  type FilePass,
+  type FileSet,
+  type HooksFor,
+  LENIENT,
+  type ParsedFile,
+  type ReplayedLog,
+  replayFiles,
+} from "./replay_files.ts";
+import type { LogReport } from "./report.ts";
+import { writersOf } from "./sections.ts";
 import { SWAPPED } from "./statement_review.ts";
 
 /** The lines of a text, in batches. */
@@ -54,58 +46,26 @@ export interface LogSource {
   readonly open: OpenLines;
 }
 
-/** Called once for each log, before it is checked. */
-export type HooksFor = (lines: LogLines) => ReplayHooks;
-
 export interface ReadLogOptions {
   /** The reducer to use. Default: the core's. */
   readonly step?: Reducer | undefined;
+  /**
+   * Keeps the messages of native logs as bytes, and beyond this many bytes of commands in a file only their hashes.
+   * Default: entries stay objects, with their data.
+   */
+  readonly maxPayloadBytes?: number;
+  /** Called regularly until the check begins, with the number of events merged since the last call. It may throw. */
+  readonly onProgress?: (events: number) => void;
 }
 
-export interface ReplayedLog {
-  readonly report: LogReport;
-  readonly story: LogStory;
-  readonly joining: Joining;
-  /** Whether the log is a native one that a program wrote. */
-  readonly isRecorded: boolean;
-  /** The reducer's states after the last line. */
-  readonly nodes: ReadonlyMap<NodeId, Node>;
-}
-
-const MAX_LINES_LISTED = 5;
+/** A report compares commands but rarely shows one, so it needs only the hashes of the later ones. */
+export const MAX_PAYLOAD_BYTES: number = 2 ** 20;
 
 const TERMS_FROM_ZERO = "This log counts terms from 0. The report counts from 1, so its terms are one higher.";
 
-const CREATED_AGAIN = "Most nodes begin anew in these files, so the cluster was created again. " +
-  "Each run is checked separately. If the nodes were only restarted, their host has lost what they stored.";
-
 const REPLACEMENT_CHARACTER = "\ufffd";
 
-/** A pass over the file with this index. */
-interface FilePass {
-  readonly file: number;
-  readonly decoding: TextLinesOptions;
-  readonly take: Pass["take"];
-}
-
 const STRICT: TextLinesOptions = {};
-const LENIENT: TextLinesOptions = { fatal: false, longest: MAX_LINE_CHARS };
-
-/** Files that get one report. */
-interface FileSet extends Partial<Omit<JoinedFiles, "files">> {
-  readonly files: readonly ParsedFile[];
-}
-
-interface ParsedFile {
-  readonly name: string;
-  readonly index: number;
-  readonly reader: EventReader;
-  readonly output: TestReader;
-  /** Emptied once the sections are filled, which frees the RPCs that were replaced by messages. */
-  events: Events;
-  readonly lines: number;
-}
-
 /**
  * Runs every message of a log through the reducer and returns the final states. The log may be a string, the bytes of a
  * file, or lines. A `Left` names the first invalid line.
@@ -140,7 +100,7 @@ export function foldLog(log: string | Bytes | Iterable<string>): Either<Problem,
  * ```
  */
 export function checkLog(log: string | Bytes | Iterable<string>): Either<Problem, LogReport> {
-  return attemptNow(() => requireMessages(replayText(log)).report);
+  return attemptNow(() => requireMessages(replayText(log, { maxPayloadBytes: MAX_PAYLOAD_BYTES })).report);
 }
 
 /**
@@ -157,17 +117,18 @@ export async function replayLogs(
     if (next.done) return next.value.map(requireMessages);
     for await (const lines of sources[next.value.file].open(next.value.decoding)) {
       if (!lines.every(next.value.take)) break;
+      options.onProgress?.(0);
     }
   }
 }
 
-function replayText(log: string | Bytes | Iterable<string>): ReplayedLog {
+function replayText(log: string | Bytes | Iterable<string>, options: ReadLogOptions = {}): ReplayedLog {
   const source = typeof log === "string"
     ? splitLines(log.replace(/^\ufeff/, ""))
     : isInstance(log, Uint8Array)
     ? log
     : [...log];
-  const passes = passesOver(["log"], () => ({}), {});
+  const passes = passesOver(["log"], () => ({}), options);
   for (let next = passes.next();; next = passes.next()) {
     if (next.done) return next.value[0];
     (Array.isArray(source) ? source : decodeLines(source, next.value)).every(next.value.take);
@@ -195,21 +156,21 @@ function requireMessages(replayed: ReplayedLog): ReplayedLog {
 function* passesOver(
   fileNames: readonly string[],
   hooksFor: HooksFor,
-  { step }: ReadLogOptions,
+  { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
 ): Generator<FilePass, readonly ReplayedLog[]> {
   const names = new NodeNames();
   const files: ParsedFile[] = [];
   const empty: { readonly name: string; readonly error: NoMessages }[] = [];
   for (const [index, name] of fileNames.entries()) {
     try {
-      files.push(yield* parseFile(name, index, names));
+      files.push(yield* parseFile(name, index, names, maxPayloadBytes));
     } catch (error) {
       if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
       empty.push({ name, error });
     }
   }
   reviewStatements(files, names);
-  const joined = joinRecorded(files, step);
+  const joined = joinRecorded(files, { step, onMerged: onProgress });
   const others = files.filter((file) => joined.length === 0 || !isRecorded(file));
   const runs = others.length === 0 ? [] : runsOf(others);
   // Among the logs of a cluster's nodes, that of a node that received nothing has no messages.
@@ -253,22 +214,30 @@ function isRecorded({ reader }: ParsedFile): boolean {
 }
 
 /** Groups the files of `recordLog` by run. */
-function joinRecorded(files: readonly ParsedFile[], step: Reducer | undefined): readonly FileSet[] {
+function joinRecorded(files: readonly ParsedFile[], hooks: JoinHooks): readonly FileSet[] {
   const logs = files.flatMap(({ events, index, reader }) =>
     reader instanceof LogReader && reader.isRecorded && reader.messages > 0
       ? processLogsOf(index, events, reader.headers)
       : []
   );
-  return joinLogs(logs, step).map((set) => ({ ...set, files: files.filter(({ index }) => set.files.includes(index)) }));
+  return joinLogs(logs, hooks).map((set) => ({
+    ...set,
+    files: files.filter(({ index }) => set.files.includes(index)),
+  }));
 }
 
-function* parseFile(name: string, index: number, names: NodeNames): Generator<FilePass, ParsedFile> {
+function* parseFile(
+  name: string,
+  index: number,
+  names: NodeNames,
+  maxPayloadBytes?: number,
+): Generator<FilePass, ParsedFile> {
   const choice = chooseReader(name, names);
   let next = choice.next();
   for (; !next.done; next = choice.next()) {
     yield { file: index, decoding: next.value.isStrict ? STRICT : LENIENT, take: next.value.take };
   }
-  return yield* parseWith(next.value, name, index, names);
+  return yield* parseWith(next.value, name, index, names, maxPayloadBytes);
 }
 
 function* parseWith(
@@ -276,10 +245,13 @@ function* parseWith(
   name: string,
   index: number,
   names: NodeNames,
+  maxPayloadBytes?: number,
 ): Generator<FilePass, ParsedFile> {
   const output = new TestReader(reader, names);
   const lineReader = reader instanceof LogReader ? reader : output;
-  const packer = new EventPacker();
+  const packer = new EventPacker(
+    reader instanceof LogReader && maxPayloadBytes !== undefined ? new MessageStore(maxPayloadBytes) : null,
+  );
   let lines = 0;
   // Half a line can end within a character, so a recorded log is decoded strictly only if another line may be invalid.
   const mayBeCut = reader instanceof LogReader && (yield* startsAsRecorded(index));
@@ -343,229 +315,4 @@ function appliersIn(events: Events): ReadonlySet<NodeId> {
   const nodes = new Set<NodeId>();
   for (const { happened } of events) if ("applied" in happened) nodes.add(happened.applied.node);
   return nodes;
-}
-
-/** The events of the files that get one report, and where their lines are. */
-interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
-  readonly sections: readonly FilledSection[];
-  /** The index of the file, and the line within it. */
-  readonly placeOf: MergedFiles["placeOf"];
-}
-
-/** Numbers the lines of the files one after the other, and merges their events. */
-function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]): CombinedFiles {
-  const filled = fillSections(files.map(({ events, output }, i) => ({
-    events: i === 0 ? events : events.map((event) => shifted(event, offsets[i])),
-    output,
-    offset: offsets[i],
-  })));
-  const placeOf: CombinedFiles["placeOf"] = (line) => {
-    const at = lastUpTo(files.length, (i) => offsets[i], line - 1);
-    return { file: files[at].index, line: line - offsets[at] };
-  };
-  return { ...filled, placeOf };
-}
-
-function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
-  const sections = runs.map(({ events, missing }): FilledSection => ({
-    test: null,
-    isMixed: false,
-    events,
-    ...missing.length > 0 && { gap: `${GAPS.noLogOf} ${nodesInWords(missing)}` },
-  }));
-  return { ...resolveRpcs([]), sections, placeOf };
-}
-
-function* replayFiles(
-  { files, isIncomplete = false, merged = null }: FileSet,
-  names: NodeNames,
-  hooksFor: HooksFor,
-  fileNotes: readonly string[],
-): Generator<FilePass, ReplayedLog> {
-  const withMessages = files.filter(({ reader }) => reader.messages > 0);
-  const { output, reader } = withMessages.at(0) ?? files[0];
-  const hasSeveral = files.length > 1;
-  let total = 0;
-  const offsets = files.map(({ lines }) => (total += lines) - lines);
-  const { base, gap, hasInexactTerms, ignored, placeOf, sections } = merged === null
-    ? combineFiles(files, offsets)
-    : combineRuns(merged);
-  const fileNames = new Map(files.map(({ index, name }) => [index, name]));
-  const locate: LogStory["locate"] = (number) => {
-    const { file, line } = placeOf(number);
-    return { file: fileNames.get(file) ?? "", line };
-  };
-  const describePlace = (file: string, line: number): string => hasSeveral ? `${file}:${line}` : `line ${line}`;
-  const describeLine = (line: number): string => describePlace(locate(line).file, locate(line).line);
-  const lines = { locate, describeLine, isJoined: merged !== null };
-  const hooks = hooksFor(lines);
-  for (const file of files) file.events = LazyList.of([]);
-  const events = LazyList.concat(sections.map(({ events }) => events));
-  const { format } = reader;
-  const { native, notes } = reader instanceof LogReader
-    ? describeNative(reader, events, merged !== null)
-    : { native: null, notes: reader.notes ?? [] };
-  const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
-    FORMATS[reader.format].gap ?? reader.gap ?? []
-  );
-  const log: ParsedLog = {
-    name: files.map(({ name }) => name).join(", "),
-    format,
-    gap: gaps.at(0) ?? gap,
-    exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
-    ...{ native, events, names, describeLine, sections },
-    isMerged: hasSeveral || merged !== null,
-    tests: selectTests(
-      hasSeveral ? [...new Set(sections.flatMap(({ test }) => test ?? []))] : output.tests,
-      hooks.test,
-    ),
-    causes: files.flatMap(({ output }, i) =>
-      output.causes.map((hint) => ({
-        ...hint,
-        evidence: hint.evidence.map((one) => ({ ...one, line: one.line + offsets[i] })),
-      }))
-    ),
-    isCommitAmbiguous: base.isCommitAmbiguous,
-    isGo: output.isGo,
-    indexOffset: base.prev,
-    hasTestOutput: output.hasOutput,
-  };
-  const checked = checkEvents(log, hooks);
-  if (checked.groups.length === 0 && native !== null) throw noMessagesError(log.name);
-  const excerpts = yield* readExcerpts(citedLines(checked), placeOf);
-  const story = { groups: checked.groups, names, ...lines };
-  const readingNotes = files.flatMap(({ name, output, reader }) => {
-    const describe = (line: number): string => describePlace(name, line);
-    return [
-      ...reader instanceof LogReader ? describeIgnored(reader, describe) : [],
-      ...output.statements.notes(describe),
-    ];
-  });
-  const report = buildReport(log, checked, story, excerpts, {
-    messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -ignored.messages),
-    skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, ignored.lines),
-    notes: [
-      ...fileNotes,
-      ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [],
-      ...notes,
-      ...readingNotes,
-      ...describeIndexBase(base),
-      ...describeUnreadable(log),
-    ],
-  });
-  const joining = { files: files.map(({ name }) => name), isJoined: hasSeveral && merged !== null, isIncomplete };
-  return { report, story, joining, isRecorded: native?.isRecorded ?? false, nodes: checked.nodes };
-}
-
-/** Fetches the text of the lines that a report quotes. */
-function* readExcerpts(
-  lines: ReadonlySet<number>,
-  placeOf: CombinedFiles["placeOf"],
-): Generator<FilePass, ReadonlyMap<number, string>> {
-  const excerpts = new Map<number, string>();
-  const places = [...lines].filter((number) => number > 0).map((number) => ({ number, ...placeOf(number) }));
-  for (const [file, own] of groupBy(places, ({ file }) => file)) {
-    const wanted = new Map(groupBy(own, ({ line }) => line));
-    let line = 0;
-    yield {
-      file,
-      decoding: LENIENT,
-      take: (text) => {
-        for (const { number } of wanted.get(++line) ?? []) excerpts.set(number, text);
-        wanted.delete(line);
-        return wanted.size > 0;
-      },
-    };
-  }
-  return excerpts;
-}
-
-function describeIndexBase({ isCommitAmbiguous, prev }: IndexBase): readonly string[] {
-  return [
-    ...prev === 0 ? [] : ["This log counts entries from 0. The report counts from 1, so its indexes are one higher."],
-    ...isCommitAmbiguous
-      ? [
-        "The commit index may be an index or a number of entries, so the lower reading was checked. " +
-        "Print the line `raftfold: commit=index` or `raftfold: commit=count` to settle it.",
-      ]
-      : [],
-  ];
-}
-
-function describeUnreadable({ describeLine, events, format, isMerged }: ParsedLog): readonly string[] {
-  const lines = events.filter(isUnreadable).map(({ line }) => line);
-  if (lines.length === 0) return [];
-  const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => isMerged ? describeLine(line) : line).join(", ");
-  const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
-  return [
-    `${many(lines.length, "message")} could be read only in part (${where}), so no hint argues from a missing one.` +
-    (FORMATS[format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : ""),
-  ];
-}
-
-function selectTests(tests: readonly LoggedTest[], wanted: string | undefined): readonly LoggedTest[] {
-  if (wanted === undefined) return tests;
-  const selected = tests.filter(({ name }) => name === wanted || name.startsWith(`${wanted}/`));
-  if (selected.length > 0) return selected;
-  throw new BadInput(`--run: the log has no test named ${wanted}. replay --json lists the names.`);
-}
-
-function shifted(event: LogEvent, offset: number): LogEvent {
-  const shift = <A extends { readonly line: number }>(one: A): A => ({ ...one, line: one.line + offset });
-  const { happened } = event;
-  if ("violation" in happened) {
-    const violation = { ...shift(happened.violation), evidence: happened.violation.evidence.map(shift) };
-    return { ...shift(event), happened: { violation } };
-  }
-  if (!("step" in happened)) return shift(event);
-  const { after, afterLine, before, line, message, node, sent } = happened.step;
-  const step = { node, line, before, message, sent: sent.map(shift), after, afterLine: afterLine + offset };
-  return { ...shift(event), happened: { step: shift(step) } };
-}
-
-/** How to replay a log in this library's format, and remarks on what its author may have forgotten. */
-function describeNative(
-  reader: LogReader,
-  events: Events,
-  isJoined: boolean,
-): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
-  if (reader.lacksHeader) {
-    const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred. ' +
-      "Add one to see the reducer's replies to each line.";
-    return { native: null, notes: [note] };
-  }
-  const notes: string[] = [];
-  const has = (...types: readonly string[]): boolean =>
-    events.some(({ happened }) => "message" in happened && types.includes(happened.message.type));
-  const disk = reader.disk ?? (has("Persisted") ? "logged" : "instant");
-  const vote = has("Campaign", "Tick")
-    ? undefined
-    : events.map(peerMessageOf).find((message) => message?.type === "RequestVoteResponse");
-  if (vote !== undefined) {
-    notes.push(
-      `No line starts an election, so the reducer elects no leader. Add {"node":${vote.to},"type":"Campaign"} before the votes for node ${vote.to}.`,
-    );
-  }
-  if (disk === "logged" && reader.disk === null) {
-    notes.push(
-      'The log has Persisted messages, so it must also list each node\'s own votes and acknowledgements. Put "disk":"instant" in the header to have them added.',
-    );
-  }
-  const { isRecorded, isStartAssumed } = reader;
-  return { native: { disk, isRecorded, isStartAssumed, isJoined }, notes };
-}
-
-function describeIgnored({ halfLines, ignoredFields }: LogReader, describeLine: (line: number) => string): string[] {
-  const notes = [...ignoredFields].map(([name, line]) =>
-    `The unknown field ${previewJson(name)} is ignored, first on ${describeLine(line)}.`
-  );
-  if (halfLines.length === 0) return notes;
-  const where = halfLines.slice(0, MAX_LINES_LISTED).map(describeLine).join(", ");
-  const more = halfLines.length > MAX_LINES_LISTED ? ", …" : "";
-  return [
-    ...notes,
-    `Ignored ${
-      many(halfLines.length, "unfinished line")
-    } (${where}${more}): a process was killed, or the file is truncated.`,
-  ];
 }

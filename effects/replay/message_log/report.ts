@@ -5,7 +5,7 @@ import { listInWords } from "../../runtime/words.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
 import { COMPLETE_LOG_RULES, type ProofLine, type SafetyRule, type SafetyViolation } from "../checks/safety/rules.ts";
 import { many } from "../common/describe.ts";
-import { type GroupViolation, MAX_VIOLATIONS } from "./check_group.ts";
+import { type GroupViolation, MAX_VIOLATIONS, withStatements } from "./check_group.ts";
 import { type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { LoggedTest } from "./test_output.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
@@ -144,7 +144,7 @@ export function buildReport(
     format: log.format,
     isIllustration: log.native === null,
     ...read,
-    ...countStatements(checked),
+    ...countStatements(checked, log),
     leaders: checked.groups.flatMap(({ result }) => result.leaders)
       .map(({ line, node, term }) => ({ term, node, name: say(String(node)), line: locate(line).line })),
     violations,
@@ -169,10 +169,10 @@ export function buildReport(
   };
 }
 
-function countStatements({ groups }: CheckedLog): Pick<LogReport, "statements"> {
+function countStatements({ groups }: CheckedLog, log: ParsedLog): Pick<LogReport, "statements"> {
   const statements = { voters: 0, applied: 0 };
   for (const { events } of groups) {
-    for (const { happened } of events) {
+    for (const { happened } of withStatements(events, log)) {
       if ("voters" in happened) statements.voters++;
       if ("applied" in happened) statements.applied++;
     }

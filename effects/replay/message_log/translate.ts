@@ -43,8 +43,15 @@ interface EventPosition {
 
 const BATCH_SIZE = 256;
 
-/** Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. */
-export async function translateLogs(sources: readonly LogSource[], test?: string): Promise<readonly LoggedNode[]> {
+/**
+ * Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. They keep every step in
+ * memory, so `checkMemory` is called regularly, also while they are read.
+ */
+export async function translateLogs(
+  sources: readonly LogSource[],
+  test?: string,
+  checkMemory: () => void = () => {},
+): Promise<readonly LoggedNode[]> {
   const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: EventPosition[] }[] = [];
   const logs = await replayLogs(sources, () => {
     const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: [] }) - 1];
@@ -52,13 +59,14 @@ export async function translateLogs(sources: readonly LogSource[], test?: string
       test,
       onEvent: ({ at, happened, line, node: id }, steps) => {
         const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
+        if (ms % BATCH_SIZE === 0) checkMemory();
         const parts = nodes.get(id) ?? [];
         nodes.set(id, parts);
         if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));
         for (const { message } of steps) parts[parts.length - 1].inputs.push({ message, ms });
       },
     };
-  });
+  }, { onProgress: checkMemory });
   return logs.flatMap(({ joining, report, story }, i) => {
     const [{ moments, nodes }, { file }] = [collected[i], report];
     const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
@@ -82,7 +90,7 @@ export async function translateLogs(sources: readonly LogSource[], test?: string
       report,
       story,
       joining,
-      records: () => batches(recordsWithPositions(placeOf, parts, moments, firstTime ?? 0)),
+      records: () => batches(recordsWithPositions(placeOf, parts, moments, firstTime ?? 0), checkMemory),
     }));
   });
 }
@@ -126,10 +134,11 @@ function* recordsWithPositions(
 }
 
 /** Batching avoids holding all records in memory. */
-function* batches(records: Iterable<PlacedRecord>): Generator<readonly PlacedRecord[]> {
+function* batches(records: Iterable<PlacedRecord>, checkMemory: () => void): Generator<readonly PlacedRecord[]> {
   let batch: PlacedRecord[] = [];
   for (const record of records) {
     if (batch.push(record) < BATCH_SIZE) continue;
+    checkMemory();
     yield batch;
     batch = [];
   }

@@ -63,13 +63,19 @@ export interface ReadOptions {
   readonly verify?: boolean | undefined;
   /** A counter of bytes read. */
   readonly count?: ReadCount | undefined;
+  /**
+   * Called regularly while a message log is read. It throws if too little memory is left.
+   *
+   * @internal
+   */
+  readonly checkMemory?: () => void;
 }
 
 /** Returns one recording per node in the files. */
 export async function readRecordings(
   { files, format, name, run }: FoundRecording,
   reader: FileReader,
-  { count, verify }: ReadOptions = {},
+  { checkMemory, count, verify }: ReadOptions = {},
 ): Promise<readonly NodeRecording[]> {
   const [file] = files;
   switch (format) {
@@ -84,7 +90,7 @@ export async function readRecordings(
         name: files.length === 1 ? name : reader.nameOf(one),
         open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
       }));
-      return await translateLogs(await Promise.all(sources), run);
+      return await translateLogs(await Promise.all(sources), run, checkMemory);
     }
   }
 }

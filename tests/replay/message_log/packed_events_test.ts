@@ -1,21 +1,25 @@
 /** Packing loses nothing of an event, and a large log keeps objects only for its entries. */
 import { assertEquals, assertLess } from "@std/assert";
+import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, type Message, proposal } from "../../../core/mod.ts";
+import { PackedNumbers } from "../../../effects/replay/common/packed_numbers.ts";
 import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import type { LogEvent } from "../../../effects/replay/message_log/log_event.ts";
+import { MessageStore } from "../../../effects/replay/message_log/message_store.ts";
 import { EventPacker } from "../../../effects/replay/message_log/packed_events.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { LeftOut } from "../../../effects/replay/recording/payload.ts";
+import { LeftOut, payloadHash } from "../../../effects/replay/recording/payload.ts";
 import { longTest } from "../../support/long.ts";
 import { times } from "../../support/times.ts";
+import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { printRuns, randomConvention } from "../conventions/conventions.ts";
 import { simulate } from "../conventions/homemade_raft.ts";
 import { randomFrom } from "../conventions/runs.ts";
 import { LARGE_FORMATS, largeLog } from "../safety/large_logs.ts";
 
-function assertRoundTrip(events: readonly LogEvent[]): void {
-  const packer = new EventPacker();
+function assertRoundTrip(events: readonly LogEvent[], store: MessageStore | null = null): void {
+  const packer = new EventPacker(store);
   for (const event of events) packer.push(event);
   assertEquals([...packer.events].map(withoutUndefined), events.map(withoutUndefined));
 }
@@ -64,6 +68,49 @@ longTest("events that differ in one field are unpacked as they were", () => {
       happenings.map((happened, i) => ({ node: 2, at: null, line: i + 1, happened, ...fields }))
     ),
   );
+});
+
+longTest("any message is unpacked as it was, with and without a store", () => {
+  const events = fc.sample(anyMessage, { seed: 1, numRuns: times(20_000, 1_000) })
+    .map((message, i): LogEvent => ({
+      node: 1 + i % 3,
+      at: i % 5 === 0 ? null : i,
+      line: i + 1,
+      happened: { message },
+    }));
+  for (const store of [null, new MessageStore(Infinity)]) assertRoundTrip(events, store);
+});
+
+Deno.test("a store takes a message without fields, and leaves out one whose numbers it cannot write", () => {
+  const entry = { ...entryAt(proposal(Uint8Array.of(1)), 1, 1), size: -1 };
+  const recovered: Message = { type: "EntriesRecovered", previous: entry, entries: [entry], commit: 0 };
+  for (const message of [{ type: "Campaign" } as const, recovered]) {
+    assertRoundTrip([{ node: 1, at: null, line: 1, happened: { message } }], new MessageStore(0));
+  }
+});
+
+Deno.test("beyond its budget, a store keeps the hash of a command, and a membership change whole", () => {
+  const data = new Uint8Array(100).fill(7);
+  const packer = new EventPacker(new MessageStore(150));
+  for (const type of ["normal", "normal", "confChangeV2"] as const) {
+    const message: Message = { type: "Propose", ticket: 1, entries: [proposal(data, type)] };
+    packer.push({ node: 1, at: null, line: 1, happened: { message } });
+  }
+  const read = [...packer.events].flatMap(({ happened }) =>
+    "message" in happened && happened.message.type === "Propose" ? happened.message.entries : []
+  );
+  assertEquals(read.map(({ data }) => data instanceof LeftOut), [false, true, false]);
+  for (const entry of read) assertEquals([entry.data.length, payloadHash(entry.data)], [100, payloadHash(data)]);
+});
+
+Deno.test("packed numbers are read as they were, whatever their distances", () => {
+  const distances = [0, 1, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 0.5, Infinity];
+  const values = distances.flatMap((distance) =>
+    Array.from({ length: 600 }, (_, i) => i % 3 === 0 ? distance - 9 : -9)
+  );
+  const packed = new PackedNumbers();
+  for (const value of values) packed.push(value);
+  assertEquals(values.map((_, i) => packed.get(i)), values);
 });
 
 longTest("the RPCs of any convention are unpacked as they were", () => {

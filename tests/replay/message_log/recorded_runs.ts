@@ -155,6 +155,10 @@ export function filePerProcess({ processes }: RecordedRun, prefix = ""): Files {
 /** The reports that `replay` gives for a directory of these files. */
 export async function checkFiles(files: Files): Promise<readonly LogReport[]> {
   const names = [...files.keys()].filter((name) => files.get(name) !== "").sort();
-  const logs = await replayLogs(names.map((name) => ({ name, open: () => [files.get(name)!.split("\n")] })));
+  const logs = await replayLogs(
+    names.map((name) => ({ name, open: () => [files.get(name)!.split("\n")] })),
+    undefined,
+    { maxPayloadBytes: 0 },
+  );
   return logs.map(({ report }) => report);
 }

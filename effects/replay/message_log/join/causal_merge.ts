@@ -16,7 +16,7 @@ import { type LogEvent, peerMessageOf } from "../log_event.ts";
 import { LogFold } from "../log_fold.ts";
 import { COMPARED_TYPES } from "../reducer_check.ts";
 import type { MergedOrder } from "./merged_order.ts";
-import { dataDigestOf, isEmpty, type ProcessLog } from "./process_log.ts";
+import { dataDigestOf, EVENTS_PER_CALL, isEmpty, type JoinHooks, type ProcessLog } from "./process_log.ts";
 
 /** How well the logs confirm each other. */
 export class Agreement {
@@ -36,9 +36,9 @@ export function mergeByCause(
   logs: readonly ProcessLog[],
   successions: ReadonlyMap<NodeId, readonly ProcessLog[]>,
   order: MergedOrder,
-  step: Reducer | undefined,
+  { onMerged, step }: JoinHooks,
 ): Agreement {
-  return new CausalMerge(logs, successions, order, step).run();
+  return new CausalMerge(logs, successions, order, step).run(onMerged);
 }
 
 /** All copies of one message. */
@@ -173,7 +173,7 @@ class CausalMerge {
     this.#unstarted = [...cursors.values()];
   }
 
-  run(): Agreement {
+  run(onMerged: JoinHooks["onMerged"]): Agreement {
     this.#startLogs();
     while (this.#running.length > 0) {
       let next = this.#running[0];
@@ -185,6 +185,7 @@ class CausalMerge {
         readiness = own;
       }
       this.#advance(readiness === WAITING ? this.#breakDeadlock() : next);
+      if (this.#turn % EVENTS_PER_CALL === 0) onMerged(EVENTS_PER_CALL);
     }
     return this.#agreement;
   }

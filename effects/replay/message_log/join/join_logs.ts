@@ -2,13 +2,12 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
 import { LazyList } from "../../common/lazy_list.ts";
-import type { Reducer } from "../../recording/run.ts";
 import type { Events } from "../log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
 import { MergedOrder } from "./merged_order.ts";
 import { outlinesOf } from "./outline.ts";
-import type { ProcessLog } from "./process_log.ts";
+import type { JoinHooks, ProcessLog } from "./process_log.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {
@@ -37,10 +36,10 @@ interface Merge {
   readonly agreement: Agreement;
 }
 
-export function joinLogs(logs: readonly ProcessLog[], step: Reducer | undefined): readonly JoinedFiles[] {
+export function joinLogs(logs: readonly ProcessLog[], hooks: JoinHooks): readonly JoinedFiles[] {
   if (logs.length === 1) return [{ files: [logs[0].file], merged: null, isIncomplete: false }];
-  const runs = findClusters(outlinesOf(logs, step)).flatMap(({ hasRivals, parts }): readonly Run[] => {
-    const merge = parts.length > 1 ? mergeCluster(parts.flat(), step) : null;
+  const runs = findClusters(outlinesOf(logs, hooks)).flatMap(({ hasRivals, parts }): readonly Run[] => {
+    const merge = parts.length > 1 ? mergeCluster(parts.flat(), hooks) : null;
     return merge !== null && isOneRun(merge.agreement, hasRivals)
       ? [{ cluster: parts.flat(), merge }]
       : parts.map((cluster) => ({ cluster, merge: null }));
@@ -48,7 +47,7 @@ export function joinLogs(logs: readonly ProcessLog[], step: Reducer | undefined)
   return bySharedFiles(runs).map((own) => {
     const outlines = own.flatMap(({ cluster }) => cluster);
     const nodes = new Set(outlines.flatMap(({ lives }) => [...lives.keys()]));
-    const merges = (): readonly Merge[] => own.map(({ cluster, merge }) => merge ?? mergeCluster(cluster, step));
+    const merges = (): readonly Merge[] => own.map(({ cluster, merge }) => merge ?? mergeCluster(cluster, hooks));
     return {
       files: filesOf(own),
       merged: outlines.length === 1 ? null : numberLines(merges()),
@@ -67,7 +66,7 @@ function isOneRun({ confirmedSince, contradicted, otherData, sameData }: Agreeme
   return hasRivals ? contradicted + otherData === 0 : confirmedSince >= 2 * contradicted && sameData >= otherData;
 }
 
-function mergeCluster(cluster: Cluster, step: Reducer | undefined): Merge {
+function mergeCluster(cluster: Cluster, hooks: JoinHooks): Merge {
   const logs = cluster.map(({ log }) => log);
   const successions = new Map(
     [...livesInOrder(cluster)].map(([id, lives]) => [id, lives.map(({ outline }) => outline.log)]),
@@ -82,7 +81,7 @@ function mergeCluster(cluster: Cluster, step: Reducer | undefined): Merge {
       started.add(node);
     });
   }
-  return { order, agreement: mergeByCause(logs, successions, order, step) };
+  return { order, agreement: mergeByCause(logs, successions, order, hooks) };
 }
 
 function filesOf(runs: readonly Run[]): readonly number[] {

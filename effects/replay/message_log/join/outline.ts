@@ -6,10 +6,9 @@ import type { Node } from "../../../../core/node.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { forEachSent, isFromPeer, isSelfAddressed } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
-import type { Reducer } from "../../recording/run.ts";
 import { peerMessageOf } from "../log_event.ts";
 import { LogFold, type LogStep } from "../log_fold.ts";
-import { dataDigestOf, type ProcessLog } from "./process_log.ts";
+import { dataDigestOf, EVENTS_PER_CALL, type JoinHooks, type ProcessLog } from "./process_log.ts";
 
 /** One node between a start and the end of its process. */
 export class Life {
@@ -63,7 +62,7 @@ const SAMPLED_EVENTS = 2_000;
 /** If no node has two logs, a sender's fold ends once this many samples of each receiver are confirmed. */
 const SUFFICIENT_SAMPLES = 100;
 
-export function outlinesOf(logs: readonly ProcessLog[], step: Reducer | undefined): readonly Outline[] {
+export function outlinesOf(logs: readonly ProcessLog[], { onMerged, step }: JoinHooks): readonly Outline[] {
   const outlines = logs.map((log) => new Outline(log));
   const keys = new MessageKeys();
   const keyOf = (message: PeerMessage): number => keys.hashOf(message, message.to) + dataDigestOf(message);
@@ -85,7 +84,10 @@ export function outlinesOf(logs: readonly ProcessLog[], step: Reducer | undefine
       some.filter(({ senders }) => senders.size > 0).length >= Math.min(some.length, SUFFICIENT_SAMPLES);
     const fold = new LogFold("logged", step);
     for (let i = 0; i < events.length; i++) {
-      if (hasOneLogPerNode && i % (10 * SAMPLED_EVENTS) === 0 && expected.every(isConfirmed)) break;
+      if (i % EVENTS_PER_CALL === 0) {
+        if (hasOneLogPerNode && expected.every(isConfirmed)) break;
+        onMerged(0);
+      }
       for (const stepped of fold.take(events.get(i))) {
         outline.lives.get(stepped.after.id)?.take(stepped);
         forEachSent(stepped.outbox, (message) => {

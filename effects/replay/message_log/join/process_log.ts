@@ -6,6 +6,7 @@ import { countUpTo } from "../../common/binary_search.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
+import type { Reducer } from "../../recording/run.ts";
 import type { Events, LogEvent } from "../log_event.ts";
 import type { LogHeader } from "../native/log_reader.ts";
 
@@ -19,6 +20,15 @@ export interface ProcessLog {
   /** The states that the header gives to the other nodes. */
   readonly implied: readonly LogEvent[];
 }
+
+export interface JoinHooks {
+  /** The reducer to use. Default: the core's. */
+  readonly step: Reducer | undefined;
+  /** Called after every {@linkcode EVENTS_PER_CALL} folded events, with the number of them that are merged. */
+  readonly onMerged: (events: number) => void;
+}
+
+export const EVENTS_PER_CALL = 4_096;
 
 /** Splits the events of a file at its headers. A process that logged no step is left out. */
 export function processLogsOf(file: number, events: Events, headers: readonly LogHeader[]): readonly ProcessLog[] {

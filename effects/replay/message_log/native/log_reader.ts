@@ -32,6 +32,9 @@ import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struc
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
 
+/** The limit of a `Date`. */
+const MAX_TIME_MS = 8.64e15;
+
 /** Each ignored field costs another attempt to decode its line. */
 const MAX_IGNORED_FIELDS = 20;
 
@@ -57,6 +60,10 @@ export class LogReader implements EventReader {
   lacksHeader = false;
   /** The unknown fields that were ignored, each with its first line. */
   readonly ignoredFields = new Map<string, number>();
+  /** Whether some line states the voters or an applied command. */
+  hasStatements = false;
+  /** The nodes that have a state or send a message. */
+  readonly nodes = new Set<NodeId>();
   /** A recorded log has one header for each process that wrote to the file. */
   readonly headers: LogHeader[] = [];
   /** The lines of a recorded log that their process did not finish, and that were ignored. */
@@ -99,6 +106,7 @@ export class LogReader implements EventReader {
     const statement = /^raftfold:/i.test(text) ? statementOf(text, (name) => this.#statedId(name)) : null;
     const { fields = [], happened } = statement ?? {};
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
+    this.hasStatements ||= happened !== undefined;
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
     const objects = this.#objectsIn(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
@@ -156,8 +164,10 @@ export class LogReader implements EventReader {
   }
 
   #read({ line, value: typed }: JsonObject): readonly LogEvent[] {
-    const value = this.#isStrict ? typed : withPlainSpelling(typed);
     this.#line = line;
+    const recorded = this.disk === "logged" ? this.#readRecorded(typed) : null;
+    if (recorded !== null) return [recorded];
+    const value = this.#isStrict ? typed : withPlainSpelling(typed);
     if ("nodes" in value) return this.#readHeader(value);
     if ("message" in value || "state" in value) return this.#readEvent(this.#decodeObject(eventLineCodec, value));
     if (!("type" in value)) {
@@ -166,6 +176,19 @@ export class LogReader implements EventReader {
     }
     const { at, node, ...message } = value;
     return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, { at, node, message })));
+  }
+
+  /** A shortcut for a line as `recordLog` writes it, which has no shorthand to expand. Returns null for any other line. */
+  #readRecorded(value: JsonObject["value"]): LogEvent | null {
+    const { at, message: json, node } = value;
+    const hasTime = typeof at === "number" && Math.abs(at) <= MAX_TIME_MS;
+    if (!isId(node) || !this.#started.has(node) || Object.keys(value).length !== (hasTime ? 3 : 2)) return null;
+    const decoded = Message.decode(json);
+    if (E.isLeft(decoded) || ("to" in decoded.right && decoded.right.to !== node)) return null;
+    this.#noteMessage(decoded.right);
+    this.#noteStart(node);
+    this.messages++;
+    return { node, at: hasTime ? at : null, line: this.#line, happened: { message: decoded.right } };
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
@@ -228,10 +251,14 @@ export class LogReader implements EventReader {
       fields = { index: this.#appended.get(`${id}>${fields.from}`), ...fields };
     }
     const message = this.#decodeObject(Message, fields);
-    if (message.type === "Append") {
-      this.#appended.set(`${message.from}>${id}`, message.prev.index + message.entries.length);
-    }
+    this.#noteMessage(message);
     return [message, 1];
+  }
+
+  #noteMessage(message: Message): void {
+    if ("from" in message && message.from !== 0) this.nodes.add(message.from);
+    if (message.type !== "Append") return;
+    this.#appended.set(`${message.from}>${message.to}`, message.prev.index + message.entries.length);
   }
 
   #addNode(id: NodeId): LogEvent {
@@ -276,6 +303,7 @@ export class LogReader implements EventReader {
     const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     this.#started.add(id);
+    this.nodes.add(id);
     return node;
   }
 

@@ -1,0 +1,26 @@
+/** A log that would exhaust the heap is refused, and `replay` needs no heap for the lines of `recordLog`. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { tempDirectory } from "../../support/directory.ts";
+import { longTest } from "../../support/long.ts";
+import { runProcess } from "../../support/process.ts";
+import { ROOT } from "./command_line.ts";
+
+longTest("in a small heap, replay checks a long log, and explain says what to do", async () => {
+  const file = `${tempDirectory()}/long.jsonl`;
+  const tick = '{"node":1,"message":{"type":"Tick","random":0.5}}\n';
+  await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(250_000)}`);
+  const run = (command: string): ReturnType<typeof runProcess> =>
+    runProcess(Deno.execPath(), [
+      "run",
+      "-R",
+      "--v8-flags=--max-old-space-size=48",
+      `${ROOT}/effects/cli.ts`,
+      command,
+      file,
+    ]);
+  const explained = await run("explain");
+  assertEquals(explained.code, 2, explained.stderr);
+  assertMatch(explained.stderr, /does not fit into the JavaScript heap of 48 MiB.*--max-old-space-size=96/);
+  const replayed = await run("replay");
+  assertEquals(replayed.code, 0, replayed.stderr);
+});
