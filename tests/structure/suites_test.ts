@@ -4,10 +4,12 @@
  *
  * After adding or removing a test file, run `UPDATE=1 deno test -A tests/structure/suites_test.ts`.
  */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { isGranted, testsThatNeed } from "../support/permissions.ts";
 import { listFiles, reachedFrom } from "./cycles.ts";
-import { isCoveredByQuickRun, longTest } from "../support/long.ts";
+import { longBatches, writeBatches } from "./long_batches.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { isCoveredByQuickRun, isInQuickSuite, longTest } from "../support/long.ts";
 import { runDeno } from "../support/process.ts";
 
 const TESTS = new URL("../", import.meta.url);
@@ -95,10 +97,23 @@ testsThatNeed("read")("the long suite omits only tests that a quick run covers",
   assertEquals(isCovered("core/properties/figure3_test.ts", true), false, "it has more iterations in a full run");
 });
 
-longTest("--without-quick keeps a file's long tests, and drops its quick ones", async () => {
-  const args = ["test", "-A", "--no-check", "--filter=HTTP/2", "kv/http/draining_test.ts", "--", "--without-quick"];
+longTest("each file with long tests is in one batch, which has only that file if no quick suite loads it", async () => {
+  const files = (await listFiles(TESTS)).filter((url) => /_test\.tsx?$/.test(url) && !url.includes("/compat/manual/"));
+  const batches = await longBatches(false);
+  assertEquals(batches.flat().sort(), files.filter(dependsOnLong));
+  assertEquals(batches.filter((batch) => batch.length > 1).flat().filter((url) => !isInQuickSuite(url)), []);
+});
+
+longTest("a batch keeps the long tests of a file that a quick run covers, and every test of another", async () => {
+  const files = ["kv/http/draining_test.ts", "replay/conventions/bugs_test.ts"].map((file) =>
+    new URL(file, TESTS).href
+  );
+  const directory = tempDirectory();
+  writeBatches([files], directory);
+  const args = ["test", "-A", "--no-check", "--filter=/HTTP.2|^a home-made Raft$/", directory];
   const { stdout } = await runDeno(args, { cwd: TESTS, env: { RAFTFOLD_LONG: "few" } });
-  assertEquals(stdout.match(/^.*(?= \.\.\. )/gm), ["close() waits for the buffered end of an HTTP/2 download"]);
+  assertEquals(stdout.match(/^.*HTTP.2.*(?= \.\.\. )/gm), ["close() waits for the buffered end of an HTTP/2 download"]);
+  assertMatch(stdout, /^a home-made Raft \.\.\. ok/m);
 });
 
 /** The long suite selects its files with `--related=tests/support/long.ts`. */

@@ -3,6 +3,8 @@ import { reachedFrom } from "../structure/cycles.ts";
 import { isFullRun, isLongRun, keepOnly } from "./guard.ts";
 import { isGranted } from "./permissions.ts";
 
+const TESTS = new URL("../", import.meta.url).href;
+
 /** Whether this run includes the long tests. */
 export const isThorough: boolean = isLongRun;
 
@@ -29,17 +31,28 @@ export function longDefinition(name: string, fn: TestBody): Deno.TestDefinition 
  * it nor its helpers ask which kind of run this is, or which user runs it.
  */
 export function isCoveredByQuickRun(url: string, isFull: boolean): boolean {
-  const tests = new URL("../", import.meta.url).href;
-  const read = (file: string): string => Deno.readTextFileSync(new URL(file));
-  const suites = Array.from(Deno.readDirSync(new URL(`${tests}suites`)), ({ name }) => read(`${tests}suites/${name}`));
-  const files = [...reachedFrom(url, [tests])];
+  const files = [...reachedFrom(url, [TESTS])];
   const asks = (file: string): boolean =>
-    !file.startsWith(`${tests}support/`) && /isThorough|runsLongTests|isLongRun|Deno\.uid/.test(read(file));
-  return suites.some((suite) => suite.includes(`"../${url.slice(tests.length)}"`)) && !files.some(asks) &&
-    !(isFull && files.includes(`${tests}support/times.ts`));
+    !file.startsWith(`${TESTS}support/`) && /isThorough|runsLongTests|isLongRun|Deno\.uid/.test(read(file));
+  return isInQuickSuite(url) && !files.some(asks) &&
+    !(isFull && files.includes(`${TESTS}support/times.ts`));
 }
 
-// `.ci/run` passes this argument, because another of its steps runs the quick tests.
-if (Deno.args.includes("--without-quick") && isCoveredByQuickRun(Deno.mainModule, isFullRun)) {
-  keepOnly(({ fn }) => LONG_BODIES.has(fn));
+/** Whether one of `tests/suites` imports the test file. */
+export function isInQuickSuite(url: string): boolean {
+  const suites = Array.from(Deno.readDirSync(new URL(`${TESTS}suites`)), ({ name }) => read(`${TESTS}suites/${name}`));
+  return suites.some((suite) => suite.includes(`"../${url.slice(TESTS.length)}"`));
+}
+
+function read(url: string): string {
+  return Deno.readTextFileSync(new URL(url));
+}
+
+/** Registers the tests of the files, except those that a quick run covers. `.ci/run` has another step for these. */
+export async function importLongTests(urls: readonly string[]): Promise<void> {
+  for (const url of urls) {
+    const isCovered = isCoveredByQuickRun(url, isFullRun);
+    keepOnly(({ fn }) => !isCovered || LONG_BODIES.has(fn));
+    await import(url);
+  }
 }
