@@ -64,6 +64,7 @@ describe("a state in the paper's terms", () => {
       [{ colour: "red" }, "The usual ones are id, role, currentTerm, votedFor"],
     ];
     for (const [state, reason] of reasons) assertStringIncludes(errorOf(headerWith(state)), reason);
+    assertStringIncludes(errorOf({ nodes: [1, 2, { id: 2 }] }), '"nodes" lists node 2 twice');
   });
 
   it("does not make the log of another implementation a native one", () => {
