@@ -8,6 +8,7 @@ import { statementOf } from "./statements.ts";
 import { isTraceLine } from "./test_output.ts";
 import { isUnreadable, type LogEvent, type NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
+import type { StatedLogs } from "./native/stated_logs.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */
 export interface Pass {
@@ -98,7 +99,11 @@ interface Facts {
  * The first message decides the format. A log that is meant to be native stays native even if it is invalid, because the
  * other readers would skip the lines that they do not know and report a clean run.
  */
-export function* chooseReader(file: string, names: NodeNames): Generator<Pass, LogReader | ForeignReader> {
+export function* chooseReader(
+  file: string,
+  names: NodeNames,
+  statedLogs: StatedLogs,
+): Generator<Pass, LogReader | ForeignReader> {
   const facts = new FactCollector(file);
   yield {
     isStrict: false,
@@ -107,9 +112,11 @@ export function* chooseReader(file: string, names: NodeNames): Generator<Pass, L
       return !isDecided(facts);
     },
   };
-  if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) return new LogReader(file);
+  if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) {
+    return new LogReader(file, { statedLogs });
+  }
   if (hasForeignContent(facts)) return foreignReader(file, names, facts);
-  if (resemblesNative(facts)) return new LogReader(file);
+  if (resemblesNative(facts)) return new LogReader(file, { statedLogs });
   throw noMessagesError(file, facts.seen.get("unreadable"), facts.seen.has("damagedMessage"));
 }
 
@@ -194,6 +201,9 @@ class FactCollector implements Facts {
   take(text: string): void {
     this.#line++;
     this.latest.clear();
+    const isInFirstObject = !this.seen.has("lenientHeader") && !this.seen.has("invalidLenient");
+    // That decides, and such a header may hold a long log, which need not be parsed here.
+    if (isInFirstObject && DISK_FIELD.test(text)) return this.#note("diskField", true);
     const stated = statementOf(text, Number)?.happened ?? null;
     const line = stated === null ? text : "";
     this.#note("finding", stated !== null && "applied" in stated);
@@ -235,7 +245,6 @@ class FactCollector implements Facts {
   }
 
   #readLeniently(line: string): void {
-    this.#note("diskField", !this.seen.has("lenientHeader") && DISK_FIELD.test(line));
     try {
       const events = this.#lenient.take(line);
       if (events.length === 0) return;

@@ -1,15 +1,15 @@
 // Runs every message of a log through its receiver's reducer.
 import type { Entry, NodeId } from "../../../core/entry.ts";
-import { Log } from "../../../core/log.ts";
+import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { isSameEntry } from "../checks/invariants/entries.ts";
 import { isSelfAddressed } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
+import { isCopy, MIN_SHARED_ENTRIES } from "./native/stated_logs.ts";
 
 /** One reducer call caused by a log line. */
 export interface LogStep {
@@ -22,9 +22,6 @@ export interface LogStep {
   /** The line of the message, or of its cause if the message was added for an instant disk. */
   readonly line: number;
 }
-
-/** The number of entries from which sharing them saves more than it costs. */
-const MIN_SHARED_LOG = 2_000;
 
 /** The states of a log's nodes after the events so far. */
 export class LogFold {
@@ -44,7 +41,7 @@ export class LogFold {
   /** Applies an event and returns the resulting steps. A state event has none. */
   take({ at, happened, line, node: id }: LogEvent): readonly LogStep[] {
     if ("state" in happened) {
-      this.#nodes.set(id, this.#stateWithSharedEntries(happened.state));
+      this.#nodes.set(id, happened.state);
       return [];
     }
     if (!("message" in happened)) return [];
@@ -64,26 +61,17 @@ export class LogFold {
     return steps;
   }
 
-  // Each line decodes its own copy of an entry. If the host never compacts, those copies would fill the memory.
-
+  /** Each line decodes its own copy of an entry. If the host never compacts, those copies would fill the memory. */
   #withSharedEntries(message: Message): Message {
     if (message.type !== "Append" || message.entries.length === 0) return message;
     const log = this.#nodes.get(message.from)?.log;
-    if (log === undefined || log.length < MIN_SHARED_LOG) return message;
+    if (log === undefined || log.length < MIN_SHARED_ENTRIES) return message;
     return { ...message, entries: message.entries.map((entry) => sharedWith(log, entry)) };
-  }
-
-  #stateWithSharedEntries(state: Node): Node {
-    const { id, log } = state;
-    const previous = this.#nodes.get(id)?.log;
-    if (previous === undefined || log.length < MIN_SHARED_LOG) return state;
-    const entries = log.slice(log.first, log.lastIndex).map((entry) => sharedWith(previous, entry));
-    return { ...state, log: Log.of(log.snapshot, entries) };
   }
 }
 
 /** The copy of `entry` in `log`, or `entry` itself if there is none. */
 function sharedWith(log: Log, entry: Entry): Entry {
   const known = entry.index >= log.first && entry.index <= log.lastIndex ? log.at(entry.index) : entry;
-  return known.size === entry.size && isSameEntry(known, entry) ? known : entry;
+  return isCopy(known, entry) ? known : entry;
 }

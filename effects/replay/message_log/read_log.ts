@@ -21,6 +21,7 @@ import { recordedHeaderStart } from "./native/log_line.ts";
 import { MessageStore } from "./message_store.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
+import { StatedLogs } from "./native/stated_logs.ts";
 import { EventPacker } from "./packed_events.ts";
 import {
   type FilePass,
@@ -159,11 +160,12 @@ function* passesOver(
   { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
 ): Generator<FilePass, readonly ReplayedLog[]> {
   const names = new NodeNames();
+  const statedLogs = new StatedLogs();
   const files: ParsedFile[] = [];
   const empty: { readonly name: string; readonly error: NoMessages }[] = [];
   for (const [index, name] of fileNames.entries()) {
     try {
-      files.push(yield* parseFile(name, index, names, maxPayloadBytes));
+      files.push(yield* parseFile(name, index, names, statedLogs, maxPayloadBytes));
     } catch (error) {
       if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
       empty.push({ name, error });
@@ -230,9 +232,10 @@ function* parseFile(
   name: string,
   index: number,
   names: NodeNames,
+  statedLogs: StatedLogs,
   maxPayloadBytes?: number,
 ): Generator<FilePass, ParsedFile> {
-  const choice = chooseReader(name, names);
+  const choice = chooseReader(name, names, statedLogs);
   let next = choice.next();
   for (; !next.done; next = choice.next()) {
     yield { file: index, decoding: next.value.isStrict ? STRICT : LENIENT, take: next.value.take };

@@ -71,10 +71,21 @@ longTest("a run with more entries than the checkers keep whole", async (t) => {
     assertStringIncludes(messagesOf(...lines, replaced).join(), "but the committed entry is 2/1");
   });
 
-  await t.step("holds its later entries once for all nodes and restarts", () => {
-    const folded = right(foldLog([...lines, restart(Node.encode(nodes[1]))]));
+  await t.step("holds its later entries once for all nodes", () => {
+    const folded = right(foldLog(lines));
     assertStrictEquals(folded.get(1)?.log.at(2_400), folded.get(2)?.log.at(2_400));
-    assertEquals(Node.encode(folded.get(2) ?? nodes[0]), Node.encode(nodes[1]));
+  });
+
+  await t.step("shares the common prefix of stated logs, and keeps what differs", () => {
+    const { log } = nodes[1];
+    const shorter = raft.Log.of(log.snapshot, log.slice(1, 2_200));
+    const replaced = shorter.append([raft.entryAt(raft.proposal(encode("other")), 2_100, 2)]);
+    for (const other of [log, shorter, replaced]) {
+      const states = [nodes[0], { ...nodes[1], log: other, commit: 0, applied: 0, stable: 0 }].map(Node.encode);
+      const folded = right(foldLog([JSON.stringify({ nodes: states })]));
+      assertStrictEquals(folded.get(1)?.log.at(2_000), folded.get(2)?.log.at(2_000));
+      assertEquals([...folded.values()].map(Node.encode), states);
+    }
   });
 });
 

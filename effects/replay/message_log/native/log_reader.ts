@@ -27,6 +27,7 @@ import {
 import { Message } from "./message.ts";
 import { type BootstrapArguments, type Node, partialNodeCodec } from "./node.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
+import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struct.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
@@ -50,6 +51,12 @@ export interface LogHeader {
   readonly starts: Map<NodeId, Node>;
 }
 
+export interface LogReaderOptions {
+  readonly isStrict?: boolean;
+  /** The readers of several files share one instance. */
+  readonly statedLogs?: StatedLogs;
+}
+
 export class LogReader implements EventReader {
   readonly format = "raftfold";
   readonly skippedLines = 0;
@@ -70,6 +77,7 @@ export class LogReader implements EventReader {
   readonly halfLines: number[] = [];
   readonly #file: string;
   readonly #isStrict: boolean;
+  readonly #statedLogs: StatedLogs;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
   /** The latest line that is not blank, and its text. */
@@ -86,7 +94,8 @@ export class LogReader implements EventReader {
   readonly #appended = new Map<string, number>();
 
   /** `file` is used in error messages. A strict reader refuses quoted ids, unknown fields and types in another case. */
-  constructor(file: string, { isStrict = false }: { readonly isStrict?: boolean } = {}) {
+  constructor(file: string, { isStrict = false, statedLogs = new StatedLogs() }: LogReaderOptions = {}) {
+    this.#statedLogs = statedLogs;
     this.#isStrict = isStrict;
     this.#file = file;
   }
@@ -304,7 +313,8 @@ export class LogReader implements EventReader {
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     this.#started.add(id);
     this.nodes.add(id);
-    return node;
+    const log = this.#statedLogs.share(node.log);
+    return log === node.log ? node : { ...node, log };
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {
