@@ -163,6 +163,7 @@ const STORED_TYPES: ReadonlySet<MessageType> = new Set(
 /** Stores the fields that the message table lists. The header and the flags of a message are left to the caller. */
 export class MessageStore {
   readonly #chunks: Bytes[] = [];
+  readonly #views: DataView[] = [];
   readonly #writer: PayloadWriter;
 
   /** Once the commands and snapshots exceed `maxPayloadBytes`, each further one is read as a {@linkcode LeftOut}. */
@@ -193,15 +194,20 @@ export class MessageStore {
 
   /** Makes the messages that were added so far readable. */
   flush(): void {
-    if (this.#writer.length > 0) this.#chunks.push(this.#writer.copy());
+    if (this.#writer.length === 0) return;
+    const chunk = this.#writer.copy();
+    this.#chunks.push(chunk);
+    this.#views.push(new DataView(chunk.buffer));
     this.#writer.reset();
   }
 
   /** Returns `like` with the fields at `address`. */
   read(like: Message, address: number): Message {
+    const [chunk, offset] = [Math.floor(address / CHUNK_BYTES), address % CHUNK_BYTES];
+    // Ticks are the most frequent, and every pass reads them.
+    if (like.type === "Tick") return { type: "Tick", random: this.#views[chunk].getFloat64(offset, true) };
     // A message without fields, such as `Campaign`, may lie past the last chunk.
-    const reader = new Reader(this.#chunks[Math.floor(address / CHUNK_BYTES)] ?? NO_BYTES, address % CHUNK_BYTES);
-    if (like.type === "Tick") return { type: "Tick", random: reader.f64() }; // the most frequent one
+    const reader = new Reader(this.#chunks[chunk] ?? NO_BYTES, offset);
     return buildMessage(like, (kind, _, before) => CODECS[kind]?.read(reader) ?? before);
   }
 }

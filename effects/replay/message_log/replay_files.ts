@@ -16,14 +16,14 @@ import { type ResolvedRpcs, resolveRpcs } from "./foreign/resolve_rpcs.ts";
 import { FORMATS, LINE_TO_ADD } from "./formats.ts";
 import { GAPS } from "./gaps.ts";
 import type { JoinedFiles, MergedFiles } from "./join/join_logs.ts";
-import { type LoggedTest, TestReader } from "./test_output.ts";
+import type { LoggedTest, TestReader } from "./test_output.ts";
 import {
   type EventReader,
   type Events,
   isUnreadable,
   type LogEvent,
   MAX_LINE_CHARS,
-  NodeNames,
+  type NodeNames,
   peerMessageOf,
 } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";

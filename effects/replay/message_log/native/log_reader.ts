@@ -5,6 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import { listInWords } from "../../../runtime/words.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { type JsonObject, JsonObjectSplitter, objectEnd } from "./json_objects.ts";
 import type { JsonCodec } from "../../recording/json_values.ts";
@@ -26,6 +27,7 @@ import {
 } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { type BootstrapArguments, type Node, partialNodeCodec } from "./node.ts";
+import { plainMessage } from "./plain_message.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
 import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struct.ts";
@@ -90,8 +92,8 @@ export class LogReader implements EventReader {
   #soleNode: NodeId | null = null;
   #hasImplicitReceiver = false;
   readonly #started = new Set<NodeId>();
-  /** The last index of the latest append on each link, keyed by `from>to`. */
-  readonly #appended = new Map<string, number>();
+  /** The last index of the latest append on each link, by receiver and sender. */
+  readonly #appended = new Map<NodeId, Map<NodeId, number>>();
 
   /** `file` is used in error messages. A strict reader refuses quoted ids, unknown fields and types in another case. */
   constructor(file: string, { isStrict = false, statedLogs = new StatedLogs() }: LogReaderOptions = {}) {
@@ -192,12 +194,13 @@ export class LogReader implements EventReader {
     const { at, message: json, node } = value;
     const hasTime = typeof at === "number" && Math.abs(at) <= MAX_TIME_MS;
     if (!isId(node) || !this.#started.has(node) || Object.keys(value).length !== (hasTime ? 3 : 2)) return null;
-    const decoded = Message.decode(json);
-    if (E.isLeft(decoded) || ("to" in decoded.right && decoded.right.to !== node)) return null;
-    this.#noteMessage(decoded.right);
+    if (isObject(json) && json.to !== undefined && json.to !== node) return null;
+    const message = plainMessage(json) ?? E.getOrElseW(() => null)(Message.decode(json));
+    if (message === null) return null;
+    this.#noteMessage(message);
     this.#noteStart(node);
     this.messages++;
-    return { node, at: hasTime ? at : null, line: this.#line, happened: { message: decoded.right } };
+    return { node, at: hasTime ? at : null, line: this.#line, happened: { message } };
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
@@ -257,7 +260,7 @@ export class LogReader implements EventReader {
     if (isObject(fields) && fields.to === undefined && PEER_TYPES.has(fields.type)) fields = { ...fields, to: id };
     if (isObject(fields) && isObject(json) && json.success === true && isId(fields.from)) {
       // The paper's response has no index: it acknowledges the request that it answers.
-      fields = { index: this.#appended.get(`${id}>${fields.from}`), ...fields };
+      fields = { index: this.#appended.get(fields.from)?.get(id), ...fields };
     }
     const message = this.#decodeObject(Message, fields);
     this.#noteMessage(message);
@@ -267,7 +270,7 @@ export class LogReader implements EventReader {
   #noteMessage(message: Message): void {
     if ("from" in message && message.from !== 0) this.nodes.add(message.from);
     if (message.type !== "Append") return;
-    this.#appended.set(`${message.from}>${message.to}`, message.prev.index + message.entries.length);
+    entryOf(this.#appended, message.to, () => new Map()).set(message.from, message.prev.index + message.entries.length);
   }
 
   #addNode(id: NodeId): LogEvent {
