@@ -46,6 +46,7 @@ import "../replay/message_log/join_test.ts";
 import "../replay/message_log/joined_runs_test.ts";
 import "../replay/message_log/packed_events_test.ts";
 import "../replay/message_log/paper_terms_test.ts";
+import "../replay/message_log/plain_message_test.ts";
 import "../replay/message_log/record_test.ts";
 import "../replay/message_log/statements_test.ts";
 import "../replay/message_log/translate_test.ts";

@@ -2,6 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { initialStates, inputsFor } from "./foreign/illustration.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
@@ -175,6 +176,8 @@ class GroupCheck implements GroupResult {
    */
   readonly #recordingEnds = new Map<NodeId, number>();
   readonly #fold: LogFold;
+  /** The leaders that the reducer elects in a native log, whether or not a message of theirs arrives. */
+  readonly #elected: GroupLeader[] = [];
   readonly #stepped = new Set<NodeId>();
   readonly #sends = new LatestSends();
   readonly #reducerCheck: ReducerCheck | null;
@@ -305,6 +308,7 @@ class GroupCheck implements GroupResult {
   finish(applied: readonly SafetyViolation[]): void {
     const { violations } = this;
     if (violations.length === 0) this.#reducerCheck?.noteUnproven();
+    if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
     if (this.#reducerCheck?.hasWrongStart === false) this.hostHints = this.#hostCheck?.finish() ?? [];
     // No set of voters makes a run correct that has such a violation anyway.
     if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
@@ -318,6 +322,18 @@ class GroupCheck implements GroupResult {
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
     this.violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** Adds the leaders that share a term with another, but have shown in no message. */
+  #listRivalLeaders(): void {
+    const byTerm = groupBy([...this.leaders, ...this.#elected], ({ term }) => term);
+    for (const one of this.#elected) {
+      const hasRival = byTerm.get(one.term)?.some(({ node }) => node !== one.node);
+      if (hasRival && !this.leaders.some(({ node, term }) => node === one.node && term === one.term)) {
+        this.leaders.push(one);
+      }
+    }
+    this.leaders.sort((a, b) => a.line - b.line);
   }
 
   /** Returns the initial voters, if the log states them. */
@@ -420,7 +436,10 @@ class GroupCheck implements GroupResult {
       this.#stepped.add(event.node);
       this.#reducerCheck?.stepped(step);
       this.#hostCheck?.stepped(step);
-      const { configuration } = step.after;
+      const { configuration, id, role, term } = step.after;
+      if (this.#reducerCheck !== null && role === "leader" && step.before.role !== "leader") {
+        this.#elected.push({ term, node: id, line: step.line });
+      }
       if (this.#reducerCheck !== null && configuration !== step.before.configuration) {
         this.#majorities.addConfiguration(configuration);
       }

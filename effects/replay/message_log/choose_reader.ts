@@ -5,8 +5,9 @@ import { RecordingError } from "../recording/record.ts";
 import { SUPPORTED_FORMATS } from "./formats.ts";
 import { GAPS } from "./gaps.ts";
 import { statementOf } from "./statements.ts";
-import { isTraceLine } from "./test_output.ts";
-import { isUnreadable, type LogEvent, type NodeNames } from "./log_event.ts";
+import { isTraceLine, TestReader } from "./test_output.ts";
+import { isUnreadable, type LogEvent, NodeNames } from "./log_event.ts";
+import { RECORDED_HEADER_START, recordedHeaderStart } from "./native/log_line.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { StatedLogs } from "./native/stated_logs.ts";
 
@@ -50,6 +51,7 @@ const NATIVE_START = /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/;
 const DISK_FIELD = /^[\s[]*(?:\{.*)?"disk"\s*:\s*"(?:logged|instant)"/i;
 /** The header of `recordLog`, after a prefix or a banner. */
 const EMBEDDED_HEADER = /\{"version":"1\.\d+","nodes":\[/;
+const MAX_BANNER_LINES = 100;
 const NODE_LIST = /^[\s[{]*"nodes": ?\[/;
 const GO_FAILURE = /^--- FAIL: |"Action":"fail"|^panic: /;
 
@@ -80,6 +82,8 @@ type Fact =
   | "unreadable"
   | "marker"
   | "embeddedHeader"
+  /** A whole line is the header of `recordLog`, and the text before it has neither messages nor tests. */
+  | "headerAfterBanner"
   | "trace"
   | "nodeList"
   | "looseHeader"
@@ -112,6 +116,7 @@ export function* chooseReader(
       return !isDecided(facts);
     },
   };
+  if (facts.seen.has("headerAfterBanner")) return new LogReader(file, { statedLogs, skipsText: true });
   if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) {
     return new LogReader(file, { statedLogs });
   }
@@ -135,7 +140,7 @@ function foreignReader(file: string, names: NodeNames, { seen }: Facts): Foreign
 
 function isDecided(facts: Facts): boolean {
   const { seen } = facts;
-  if (hasOwnHeader(facts)) return true;
+  if (hasOwnHeader(facts) || seen.has("headerAfterBanner")) return true;
   // Another implementation may list its nodes too, so only the whole log can tell.
   if (seen.has("lenientHeader") && !seen.has("invalidLenient") && !seen.has("header")) return isMistypedNative(facts);
   // Without a header, the paper's RPCs are another implementation's, unless the whole log is valid as a native one.
@@ -190,6 +195,7 @@ class FactCollector implements Facts {
   readonly #native: LogReader;
   readonly #lenient: LogReader;
   readonly #foreign = new ForeignReader();
+  readonly #banner = new TestReader(new ForeignReader(), new NodeNames());
   #line = 0;
 
   constructor(file: string) {
@@ -213,6 +219,16 @@ class FactCollector implements Facts {
     if (!this.seen.has("invalidNative")) this.#readAsNative(line);
     if (!this.seen.has("invalidLenient")) this.#readLeniently(line);
     if (this.seen.has("invalidNative")) this.#readLoosely(line, events);
+    if (this.#line <= MAX_BANNER_LINES) this.#readAsBanner(text);
+  }
+
+  /** A host that logs to its standard output may print other lines first. */
+  #readAsBanner(line: string): void {
+    const isHeader = line.startsWith(RECORDED_HEADER_START) && recordedHeaderStart(line) === 0;
+    if (!isHeader) return void this.#banner.take(line);
+    const hasTests = this.#banner.hasOutput || this.#banner.tests.length > 0;
+    const hasBanner = (this.seen.get("invalidLenient") ?? Infinity) < this.#line;
+    this.#note("headerAfterBanner", hasBanner && !hasTests && !hasForeignContent(this));
   }
 
   #note(fact: Fact, holds: boolean): void {

@@ -257,7 +257,7 @@ function* parseWith(
   );
   let lines = 0;
   // Half a line can end within a character, so a recorded log is decoded strictly only if another line may be invalid.
-  const mayBeCut = reader instanceof LogReader && (yield* startsAsRecorded(index));
+  const mayBeCut = reader instanceof LogReader && (reader.skipsText || (yield* startsAsRecorded(index)));
   const suspect: number[] = [];
   yield {
     file: index,

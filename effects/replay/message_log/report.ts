@@ -82,7 +82,7 @@ export interface Joining {
   readonly files: readonly string[];
   /** Whether they are several logs of `recordLog`, checked as one run. */
   readonly isJoined: boolean;
-  /** Whether they lack the log of a voter. */
+  /** Whether they lack the log of a voter, or the start of the cluster. */
   readonly isIncomplete: boolean;
 }
 
@@ -243,15 +243,18 @@ export function describeJoining(logs: readonly Joining[]): readonly string[] {
   const list = (files: readonly string[]): string =>
     listInWords(
       files.length > MAX_NAMES_SHOWN
-        ? [...files.slice(0, MAX_NAMES_SHOWN - 1), `${files.length - MAX_NAMES_SHOWN + 1} more files`]
+        ? [...files.slice(0, MAX_NAMES_SHOWN - 1), `${files.length - MAX_NAMES_SHOWN + 1} more`]
         : files,
     );
   const joined = logs.filter(({ isJoined }) => isJoined).map(({ files }) => `Joined ${list(files)} into one run.`);
-  const apart = logs.filter(({ isIncomplete }) => isIncomplete).flatMap(({ files }) => files);
+  const apart = logs.filter(({ isIncomplete }) => isIncomplete).map(({ files }) =>
+    files.length === 1 ? files[0] : `the run of ${files[0]}`
+  );
   if (logs.length === 1 || apart.length === 0) return joined.map(printable);
-  const advice = `Not joined with the other files: ${list(apart)}. Files are joined only if their messages confirm ` +
-    "each other, and a node's later file starts from its stored state. If they are one run, concatenate them, " +
-    "with each node's oldest file first, and replay the result.";
+  const advice =
+    `Incomplete, and checked separately, which can hide a violation: ${list(apart)}. Files are joined only ` +
+    "if their messages confirm each other, and a node's later file starts from its stored state. If all are one run, " +
+    "concatenate them, with each node's oldest file first, and replay the result.";
   return [...joined, advice].map(printable);
 }
 

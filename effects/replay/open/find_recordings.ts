@@ -12,7 +12,7 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { expandPatterns, messageLogsIn } from "./log_files.ts";
+import { expandPatterns, messageLogsIn, recordedLogsIn } from "./log_files.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 
@@ -96,8 +96,11 @@ function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, reado
 
 async function recordingsOrLogsIn(folder: string): Promise<readonly FoundRecording[]> {
   const recordings = await recordingsIn(folder);
-  if (recordings.length > 0) return recordings;
-  return (await messageLogsIn(folder)).map((name) => ({ name, format: "log", files: [name] }));
+  if (recordings.some(({ format }) => format !== "log")) return recordings;
+  const names = recordings.length === 0
+    ? await messageLogsIn(folder)
+    : [...new Set([...recordings.map(({ name }) => name), ...await recordedLogsIn(folder)])].sort();
+  return names.map((name) => ({ name, format: "log", files: [name] }));
 }
 
 /** Classifies `path`. Returns "other" if it holds no recording. */

@@ -39,7 +39,7 @@ export async function messageLogsIn(folder: string, depth = 1): Promise<readonly
     const reader = new ForeignReader();
     for await (const lines of readLogLines(path)) {
       const isEvidence = (line: string): boolean =>
-        (line.includes('"logged"') && recordedHeaderStart(line) >= 0) ||
+        hasRecordedHeader(line) ||
         (reader.take(line).length > 0 && reader.messages > 0);
       if (!lines.some(isEvidence)) continue;
       found.push(path);
@@ -47,6 +47,26 @@ export async function messageLogsIn(folder: string, depth = 1): Promise<readonly
     }
   }
   return found;
+}
+
+/** The files of a directory that have a header of `recordLog` near their start, such as rotated ones. */
+export async function recordedLogsIn(folder: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => [])) {
+    let chars = 0;
+    for await (const lines of readLogLines(path)) {
+      if (lines.some(hasRecordedHeader)) found.push(path);
+      chars += lines.reduce((sum, line) => sum + line.length + 1, 0);
+      if (found.at(-1) === path || chars > MAX_LINE_CHARS) break;
+    }
+  }
+  return found;
+}
+
+/** A header with a long log is truncated here, so its start must be enough. */
+function hasRecordedHeader(line: string): boolean {
+  return /^\{"version":"1\.\d+","nodes":\[\{"role"/.test(line) ||
+    (line.endsWith('"logged"}') && recordedHeaderStart(line) >= 0);
 }
 
 /** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */

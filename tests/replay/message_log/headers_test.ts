@@ -49,7 +49,7 @@ describe("a header", () => {
 
   it("of recordLog gets a note if other text makes the log a foreign one", () => {
     const lines = ['{"version":"1.7","nodes":[1,2,3],"disk":"logged"}', ...TWO_CAMPAIGNS];
-    for (const edited of [["Listening on port 8000", ...lines], lines.map((line) => `node-1 | ${line}`)]) {
+    for (const edited of [["raftfold: test elects", ...lines], lines.map((line) => `node-1 | ${line}`)]) {
       assertStringIncludes(right(checkLog(edited)).notes.join(), "has the header of recordLog, but other text");
     }
   });

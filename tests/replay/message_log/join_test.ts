@@ -106,6 +106,18 @@ Deno.test("a node's later file joins only if it starts from a stored state", asy
   assertEquals(empty.filter(({ file }) => /n3\b.*n3-later/.test(file)), []);
 });
 
+Deno.test("a stored term alone joins two halves of a cluster, and both of its leaders are listed", async () => {
+  const cluster = new Processes().give(1, { type: "Campaign" }).give(2, { type: "Campaign" });
+  cluster.deliver(1, 3);
+  cluster.deliver(3, 1);
+  cluster.restart(3, "later", { vote: O.none });
+  cluster.deliver(2, 3);
+  cluster.deliver(3, 2);
+  const [{ file, leaders, violations }] = await checkFiles(cluster.files);
+  assertEquals([file, leaders.map(({ node }) => node).sort()], ["later, n1, n2, n3", [1, 2]]);
+  assertEquals(violations.map(({ rule }) => rule).sort(), ["two-leaders", "two-votes"]);
+});
+
 Deno.test("the stored states join the files of a cluster that restarts as a whole", async () => {
   const cluster = new Processes().lead(1, "a");
   for (const id of [1, 2, 3]) cluster.restart(id, `m${id}`);
@@ -178,14 +190,16 @@ Deno.test("the steps of joined files are in causal order, and keep their places"
 longTest("replay and explain say first which files of a directory or a pattern they joined", async () => {
   const path = tempDirectory();
   const files = doubleVote((cluster) => cluster.restart(3, "n3", { vote: O.none }));
-  for (const [name, text] of files) await Deno.writeTextFile(`${path}/${name}.jsonl`, text);
+  await Deno.writeTextFile(`${path}/n1.jsonl`, `Listening on port 7101\n${files.get("n1")}Stopping\n`);
+  await Deno.writeTextFile(`${path}/n2.jsonl.1`, files.get("n2")!);
+  await Deno.writeTextFile(`${path}/n3.jsonl`, files.get("n3")!);
   await Deno.writeTextFile(`${path}/other.jsonl`, new Processes().lead(3).files.get("n1")!);
-  const joined = `Joined ${path}/n1.jsonl, ${path}/n2.jsonl and ${path}/n3.jsonl into one run.`;
+  const joined = `Joined ${path}/n1.jsonl, ${path}/n2.jsonl.1 and ${path}/n3.jsonl into one run.`;
   const replayed = await run("replay", path);
   assertEquals([replayed.code, replayed.out.split("\n")[0]], [1, joined]);
-  assertMatch(replayed.out.split("\n")[1], /^Not joined .*other\.jsonl\. .* concatenate them/);
-  assertMatch(replayed.out, /n1\.jsonl:4: node 1 becomes leader in term 1/);
-  const explained = await run("explain", `${path}/n*.jsonl`);
+  assertMatch(replayed.out.split("\n")[1], /^Incomplete, .*: \S*other\.jsonl\. .* concatenate them/);
+  assertMatch(replayed.out, /n1\.jsonl:5: node 1 becomes leader in term 1/);
+  const explained = await run("explain", `${path}/n*`);
   assertStringIncludes(explained.err, joined);
-  assertMatch(explained.out, /n\d\.jsonl:\d+: violation of Raft/);
+  assertMatch(explained.out, /n2\.jsonl\.1:\d+: violation of Raft/);
 });

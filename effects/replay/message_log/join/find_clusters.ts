@@ -175,10 +175,10 @@ function isUnbroken(lives: readonly Life[]): boolean {
 
 /** Whether a life starts with a state that the previous one has shown. */
 function resumes(previous: Life, life: Life): boolean {
-  const index = Math.min(previous.end.log.lastIndex, life.start.log.lastIndex);
-  return isJustStarted(life.start)
-    ? haveSameEntry(previous, life, index) === true
-    : isSameState(previous.end, life.start);
+  const [{ end }, { start }] = [previous, life];
+  if (!isJustStarted(start)) return isSameState(end, start);
+  const index = Math.min(end.log.lastIndex, start.log.lastIndex);
+  return index === 0 ? start.term > 0 && start.term === end.term : haveSameEntry(previous, life, index) === true;
 }
 
 /** The lives of a node that follow each other, and are in different parts. */

@@ -7,7 +7,7 @@ import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
 import { MergedOrder } from "./merged_order.ts";
 import { outlinesOf } from "./outline.ts";
-import type { JoinHooks, ProcessLog } from "./process_log.ts";
+import { isEmpty, type JoinHooks, type ProcessLog } from "./process_log.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {
@@ -46,14 +46,14 @@ export function joinLogs(logs: readonly ProcessLog[], hooks: JoinHooks): readonl
   });
   return bySharedFiles(runs).map((own) => {
     const outlines = own.flatMap(({ cluster }) => cluster);
-    const nodes = new Set(outlines.flatMap(({ lives }) => [...lives.keys()]));
+    const lives = outlines.flatMap(({ lives }) => [...lives.values()]);
+    const nodes = new Set(lives.map(({ start }) => start.id));
     const merges = (): readonly Merge[] => own.map(({ cluster, merge }) => merge ?? mergeCluster(cluster, hooks));
     return {
       files: filesOf(own),
       merged: outlines.length === 1 ? null : numberLines(merges()),
-      isIncomplete: outlines.some(({ lives }) =>
-        [...lives.values()].some(({ start }) => start.configuration.voters.some((id) => !nodes.has(id)))
-      ),
+      isIncomplete: lives.every(({ start }) => !isEmpty(start)) ||
+        lives.some(({ start }) => start.configuration.voters.some((id) => !nodes.has(id))),
     };
   });
 }

@@ -35,6 +35,9 @@ import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struc
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
 
+/** A line that holds a message, a state or the header of `recordLog`. A damaged one must be refused, not skipped. */
+const RECORDED_LINE = /\{"node":\d+,"(?:at|message|state|type)":|^\{"type":"[A-Z]|\{"version":"1\.\d+","nodes":/;
+
 /** The limit of a `Date`. */
 const MAX_TIME_MS = 8.64e15;
 
@@ -54,14 +57,17 @@ export interface LogHeader {
 }
 
 export interface LogReaderOptions {
+  /** Whether to refuse quoted ids, unknown fields and types in another case. */
   readonly isStrict?: boolean;
+  /** Whether to skip the lines that `recordLog` did not write, instead of refusing them. */
+  readonly skipsText?: boolean;
   /** The readers of several files share one instance. */
   readonly statedLogs?: StatedLogs;
 }
 
 export class LogReader implements EventReader {
   readonly format = "raftfold";
-  readonly skippedLines = 0;
+  skippedLines = 0;
   messages = 0;
   /** The header's `disk` field, if present. */
   disk: DiskMode | null = null;
@@ -79,6 +85,7 @@ export class LogReader implements EventReader {
   readonly halfLines: number[] = [];
   readonly #file: string;
   readonly #isStrict: boolean;
+  readonly skipsText: boolean;
   readonly #statedLogs: StatedLogs;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
@@ -95,10 +102,14 @@ export class LogReader implements EventReader {
   /** The last index of the latest append on each link, by receiver and sender. */
   readonly #appended = new Map<NodeId, Map<NodeId, number>>();
 
-  /** `file` is used in error messages. A strict reader refuses quoted ids, unknown fields and types in another case. */
-  constructor(file: string, { isStrict = false, statedLogs = new StatedLogs() }: LogReaderOptions = {}) {
+  /** `file` is used in error messages. */
+  constructor(
+    file: string,
+    { isStrict = false, skipsText = false, statedLogs = new StatedLogs() }: LogReaderOptions = {},
+  ) {
     this.#statedLogs = statedLogs;
     this.#isStrict = isStrict;
+    this.skipsText = skipsText;
     this.#file = file;
   }
 
@@ -119,6 +130,10 @@ export class LogReader implements EventReader {
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
     this.hasStatements ||= happened !== undefined;
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
+    if (this.skipsText && !RECORDED_LINE.test(text)) {
+      if (text.trim() !== "") this.skippedLines++;
+      return [];
+    }
     const objects = this.#objectsIn(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
@@ -205,6 +220,11 @@ export class LogReader implements EventReader {
 
   #readHeader(value: unknown): readonly LogEvent[] {
     const isRestart = this.disk === "logged" && isObject(value) && value.disk === "logged";
+    if (this.#started.size > 0 && this.headers.length === 0 && isObject(value) && value.disk === "logged") {
+      throw this.#failure(
+        "the lines before this header have none. If the file was rotated, put its earlier part first",
+      );
+    }
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
     }
