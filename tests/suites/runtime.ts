@@ -50,6 +50,7 @@ import "../runtime/node/contract/settings_test.ts";
 import "../runtime/node/crash_test.ts";
 import "../runtime/node/event_loop_test.ts";
 import "../runtime/node/failures_test.ts";
+import "../runtime/node/forming/confirmation_test.ts";
 import "../runtime/node/forming/discovery_test.ts";
 import "../runtime/node/forming/history_test.ts";
 import "../runtime/node/forming/membership_test.ts";

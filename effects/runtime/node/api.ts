@@ -351,7 +351,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   #changeMembers(changes: MemberChanges, options: RequestOptions): TaskEither<ProposeError, ConfigurationIds> {
-    const { cluster, context: { clock, engine }, membership, network, reads, requests, settings } = this.#node;
+    const { cluster, confirmation, context: { clock, engine }, membership, network, reads, requests, settings } =
+      this.#node;
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
     // A removed node receives no more entries, so it could not answer the writes that it accepted as the leader.
@@ -392,6 +393,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
           TE.tap(({ voters }) =>
             isRemoved(leader) && isRemoved(this.id) ? this.#removalIsKnown(voters, deadline, options) : TE.right(null)
           ),
+          TE.tapTask(() => () => confirmation.confirm(leader, deadline, options.signal)),
         )
       ),
       TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),

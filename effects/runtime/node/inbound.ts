@@ -32,6 +32,7 @@ import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Leadership } from "./leadership/leadership.ts";
 import type { Moves } from "./leadership/moves.ts";
+import { asksForConfirmation, type Confirmation } from "./forming/confirmation.ts";
 import type { Membership } from "./forming/membership.ts";
 import type { PeerNetwork } from "./peers/peer_network.ts";
 import type { PeerProbes } from "./peers/peer_probes.ts";
@@ -47,6 +48,7 @@ interface InboundParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly clients: ClientDirectory;
   readonly cluster: ClusterGuard;
+  readonly confirmation: Pick<Confirmation, "commitEntry">;
   readonly connections: Connections;
   readonly disk: DiskWatch;
   readonly leadership: Leadership;
@@ -201,6 +203,11 @@ export class Inbound implements WatchingHandler {
         );
       case "Members":
       case "Moved": {
+        if (request.type === "Members" && asksForConfirmation(request.changes)) {
+          const { clock, confirmation, settings, signal } = this.#parts;
+          const failure = await confirmation.commitEntry(clock.now() + settings.requestTimeoutMs, signal);
+          return encodeResponse(request.type, failure === null ? E.right(applier.index) : E.left(failure));
+        }
         const changed = request.type === "Members"
           ? await membership.change(request.changes, {})
           : await membership.move(request.id, request.address);

@@ -51,6 +51,7 @@ import { Delays } from "./leadership/delays.ts";
 import { Leadership } from "./leadership/leadership.ts";
 import { Moves } from "./leadership/moves.ts";
 import { LeaseClock } from "./requests/lease.ts";
+import { Confirmation } from "./forming/confirmation.ts";
 import { AddressChanges, Membership } from "./forming/membership.ts";
 import { saveMetadata } from "./state/metadata.ts";
 import { PeerNetwork } from "./peers/peer_network.ts";
@@ -139,6 +140,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly transfers: Transfers;
   readonly leadership: Leadership;
   readonly membership: Membership<Reply>;
+  readonly confirmation: Confirmation;
   readonly addressChanges: AddressChanges;
   readonly forming: NodeForming;
   readonly selfWatch: ContainedSelfWatch;
@@ -240,6 +242,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
+    const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
     this.forming = new NodeForming(
       { ...context, cluster, commands, connections, membership, network, persistence, recordUpdates },
@@ -252,7 +255,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, integrity, leadership, membership, network, probes, readRounds, selfWatch },
-      ...{ connections, disk, job, leaderWork, moves, reads, snapshots, stamping, writes },
+      ...{ confirmation, connections, disk, job, leaderWork, moves, reads, snapshots, stamping, writes },
     });
   }
 
@@ -484,6 +487,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   appliedUpTo(index: number, bytes: number): void {
     this.reads.applied(index);
+    this.confirmation.applied(index);
     this.history.appliedUpTo(index);
     this.compaction.appliedMore(bytes);
   }

@@ -7,7 +7,7 @@ import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/checks/check.ts";
-import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
+import type { MemberChanges, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
 import { describeEventAsSentence } from "../trials/scheduled_faults.ts";
@@ -21,10 +21,11 @@ import { ConnectionReports } from "./host/connection_reports.ts";
 import { AppHost } from "./host/host.ts";
 import { continuousFaults } from "./nemesis/conditions.ts";
 import type { Failure } from "./observe/outcome.ts";
-import type { FaultyWorld } from "./nemesis/faulty_world.ts";
+import type { FaultyWorld, SimulatedHost } from "./nemesis/faulty_world.ts";
 import type { Plan } from "./plan/plan.ts";
 import { boundsOf } from "./observe/queues.ts";
 import { addressOf, type HostEnvironment } from "./host/environment.ts";
+import { ConfirmedChanges } from "./checks/confirmed_changes.ts";
 import { Observer } from "./observe/observer.ts";
 import type { RunHooks, SimWorld, Workload } from "./workload.ts";
 
@@ -38,6 +39,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   readonly hosts: AppHost<Command, Reply, Query, Answer>[] = [];
   workload: Workload<Command, Reply, Query, Answer> | null = null;
   failure: Failure | null = null;
+  readonly confirmedChanges: ConfirmedChanges = new ConfirmedChanges(this);
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
 
   constructor(
@@ -54,7 +56,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     }
     this.trace = new Trace(this.clock, hooks.fullTrace === true);
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
-    const checks = [...allChecks(boundsOf(plan)), ...hooks.checks ?? []];
+    const checks = [...allChecks(boundsOf(plan)), this.confirmedChanges, ...hooks.checks ?? []];
     this.observer = new Observer({ checks, cluster: this, trace: this.trace, fail });
     const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1);
     this.#environment = {
@@ -152,6 +154,10 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     this.hosts.push(host);
     this.links.refresh();
     return host;
+  }
+
+  changeMembers(host: SimulatedHost, changes: MemberChanges, timeoutMs: number): Promise<void> {
+    return this.confirmedChanges.change(host, changes, timeoutMs);
   }
 
   async canDetectWipe(id: NodeId, commit: number): Promise<boolean> {

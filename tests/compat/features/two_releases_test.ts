@@ -10,6 +10,7 @@ import { Counter } from "../../runtime/node/counter.ts";
 import { Pods } from "../../runtime/node/forming/pods.ts";
 import { RELEASES } from "../releases.ts";
 import { versionAfterLostDisk } from "./lost_disk.ts";
+import { startCounters } from "./members.ts";
 import { IDS, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, loadRelease, type Release } from "./release.ts";
 import { isUsed } from "./scenarios.ts";
@@ -26,6 +27,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       });
     }
     await t.step("over TCP", () => shareOverTcp(old));
+    await t.step("membership changes", () => changeMembers(old));
     await t.step("a store gains a job", () => gainJob(old));
     await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
     if (supports(version, "ephemeralMembers")) await t.step("a deploy of ephemeral members", () => deployFrom(old));
@@ -33,6 +35,21 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       assertEquals(await versionAfterLostDisk(old), version);
     });
   });
+}
+
+/** An older leader confirms no change, which must neither fail the call nor delay it until its deadline. */
+async function changeMembers(old: Release): Promise<void> {
+  for (const leader of [1, OLD]) {
+    await using cluster = new MixedCluster(old, leader);
+    const nodes = await startCounters(cluster);
+    const startedAt = cluster.clock.now();
+    for (const node of nodes) {
+      right(await cluster.run(node.changeMembers({ learners: new Map([[node.id + 3, `node-${node.id + 3}:1`]]) })));
+    }
+    assertEquals(right(await cluster.run(nodes[1].changeMembers({ remove: [2] }))).voters, [1, OLD]);
+    assertLess(cluster.clock.now() - startedAt, 2_000);
+    right(await cluster.run(nodes[0].propose(1)));
+  }
 }
 
 const sum = (total: number, by: number): number => total + by;

@@ -75,7 +75,7 @@ export class Machine implements HostView {
   clockErrorMs = 0;
   readonly faults = new ComponentFaults();
   /** The clock's rate relative to true time. */
-  protected readonly rate: number;
+  readonly rate: number;
   /** The size of the disk after a crash. */
   protected capacity = Infinity;
   /** The number of disk operations until a scheduled crash; negative if none is scheduled. */

@@ -113,7 +113,7 @@ export class LastingOperator<C, R, Q, A> {
     world.fault("memberChanges", `Operator: ${name}.`);
     while (!world.failed && !this.#service.healthy.every(({ node }) => node !== null && isDone(node.configuration))) {
       if (world.clock.now() > deadline) return world.fail(CHANGES_COMPLETE, `could not ${name} in ${allowedMs} ms`);
-      await this.#service.healthy[0].raft?.changeMembers(changes, { timeoutMs });
+      await world.changeMembers(world.hosts[this.#service.healthy[0].id - 1], changes, timeoutMs);
       await world.sleep(world.plan.heartbeatMs);
     }
     world.tell(`Done: ${name}.`);

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
+import type { MemberChanges, RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { ConnectionReports } from "../host/connection_reports.ts";
 import type { PlannedEvent } from "../../trials/events.ts";
@@ -30,6 +30,8 @@ export interface SimulatedHost extends FaultyHost, HostView {
   readonly delayed: boolean;
   /** The factor between this node's timeouts and the plan's. */
   readonly timeScale: number;
+  /** The speed of its clock. */
+  readonly rate: number;
   /** The injected error of the wall clock. */
   clockErrorMs: number;
   readonly faults: ComponentFaults;
@@ -72,6 +74,8 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
   fail(check: string, sentence: string): void;
   /** Counts an event and adds it to the trace. */
   note(event: PlannedEvent): void;
+  /** Asks `host` for a membership change, and checks that a success would survive the loss of the leader. */
+  changeMembers(host: SimulatedHost, changes: MemberChanges, timeoutMs: number): Promise<void>;
   /** Adds a host with a new ID and an empty disk. */
   newHost(): SimulatedHost;
   /**

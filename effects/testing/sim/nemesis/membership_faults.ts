@@ -252,7 +252,7 @@ class Operator {
     const any = up[Math.floor(this.#random.next() * up.length)];
     const asked = this.#random.next() < 0.3 ? any : leader;
     const timeoutMs = 4 * this.#electionMs;
-    const answer = asked?.raft?.changeMembers(changes, { timeoutMs });
+    const answer = asked && this.#cluster.changeMembers(asked, changes, timeoutMs);
     await Promise.race([answer, this.#cluster.sleep(2 * timeoutMs)]); // a crashed node never answers
   }
 }

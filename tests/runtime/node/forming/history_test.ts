@@ -146,10 +146,13 @@ describe("the diagnosis", () => {
 describe("a dead voter", () => {
   it("is not needed for a quorum after a power failure in an idle cluster that has grown", async () => {
     await using fleet = await Fleet.running(1);
-    for (const id of [2, 3]) {
-      await fleet.start(id);
-      right(await fleet.change(1, { add: new Map([[id, `node-${id}`]]) }));
-    }
+    await fleet.start(2);
+    right(await fleet.change(1, { add: new Map([[2, "node-2"]]) }));
+    // The call times out, so no confirmation follows the promotion and makes node 2 sync its commit index.
+    assertEquals(await fleet.change(1, { add: new Map([[3, "node-3"]]) }), E.left({ type: "Timeout" }));
+    await fleet.start(3);
+    await fleet.clock.runUntil(() => fleet.node(1).status().configuration.voters.length === 3, 10_000);
+    assertEquals(fleet.node(1).status().configuration.voters, [1, 2, 3]);
     await fleet.clock.advance(500);
     for (let seed = 1; seed <= 8; seed++) {
       const { found } = right(await fleet.waitFor(fileStorage("data", { disk: fleet.image(2, seed) }).open()));

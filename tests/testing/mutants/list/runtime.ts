@@ -77,6 +77,16 @@ export const RUNTIME: readonly Mutant[] = [
     expected: ["Membership changes keep a live quorum"],
   },
   {
+    name: "change-known-only-to-the-leader",
+    area: "shell",
+    file: "effects/runtime/node/api.ts",
+    find: "confirmation.confirm(leader, deadline, options.signal)",
+    replace: "Promise.resolve()",
+    description: "A membership change succeeds before the other voters know that it is committed.",
+    detector: only({ memberChanges: 20 }),
+    expected: ["A confirmed change survives the leader"],
+  },
+  {
     name: "corrupt-tail-truncated",
     area: "shell",
     file: "effects/runtime/storage/log/recover_log.ts",
