@@ -13,15 +13,22 @@ export interface PreviousHolder {
   readonly kinds: readonly string[];
   /** Whether the lock's fallback would have found its open files, if it still existed. */
   readonly isVisible: boolean;
-  /** The id of the socket on which it listened, if any. */
-  readonly socket?: string;
+  /** The socket on which it listened, if any. */
+  readonly socket?: SocketId;
+}
+
+export interface SocketId {
+  /** The file's name, which is never used twice. */
+  readonly name: string;
+  /** The file's inode and the kernel, if the worker may read them. */
+  readonly origin?: string;
 }
 
 /** Another worker's socket in the directory, and the result of connecting to it. */
-export interface RivalSocket {
-  /** Identifies the file and the kernel, because a copy of a socket, or another kernel's, refuses every connection. */
-  readonly id: string | undefined;
+export interface RivalSocket extends SocketId {
   readonly state: "listening" | "refused" | "unknown";
+  /** Whether an earlier connection of this worker has succeeded. */
+  readonly wasReached: boolean;
 }
 
 /**
@@ -44,9 +51,15 @@ export function noteExpiryMs(
   if (hasLiveRival(sockets)) return Infinity;
   if (previous === null) return EXPIRY_WITHOUT_LOCKS_MS;
   if (previous.isVisible || own.some((kind) => previous.kinds.includes(kind))) return 0;
-  // Any other dead socket is an earlier holder's, whose successor may live without one.
-  if (sockets.some(({ id, state }) => state === "refused" && id !== undefined && id === previous.socket)) return 0;
+  if (sockets.some((socket) => provesDeath(socket, previous))) return 0;
   return own.length + previous.kinds.length === 0 ? EXPIRY_WITHOUT_LOCKS_MS : EXPIRY_MS;
+}
+
+function provesDeath({ name, origin, state, wasReached }: RivalSocket, { socket }: PreviousHolder): boolean {
+  // Any other dead socket is an earlier holder's, whose successor may live without one.
+  if (state !== "refused" || socket === undefined || name !== socket.name) return false;
+  // A copy of a socket, or another kernel's, refuses every connection.
+  return wasReached || (origin !== undefined && origin === socket.origin);
 }
 
 /** What a holder finds when it looks at the note. */

@@ -9,7 +9,13 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import fs from "node:fs";
 import process from "node:process";
-import { isDisplaced, noteExpiryMs, type NoteView, type RivalSocket } from "../../../core/leadership/holder.ts";
+import {
+  isDisplaced,
+  noteExpiryMs,
+  type NoteView,
+  type RivalSocket,
+  type SocketId,
+} from "../../../core/leadership/holder.ts";
 import type { Clock } from "../clock/clock.ts";
 import { spaceLimitOf } from "../input/no_space.ts";
 import { inspect, type KernelLock, usesFallbackLock } from "./lock_file.ts";
@@ -17,7 +23,7 @@ import { mayRead, maySignal } from "./permissions.ts";
 
 const NOTE = t.intersection([
   t.type({ pid: t.number, pidNamespace: t.string, kinds: t.readonlyArray(t.string) }),
-  t.partial({ socket: t.string }),
+  t.partial({ socket: t.intersection([t.type({ name: t.string }), t.partial({ origin: t.string })]) }),
 ]);
 
 const IS_LINUX = process.platform === "linux";
@@ -48,13 +54,14 @@ export class HolderNote {
   }
 
   /** Call with the lock taken. Writes this process's note, unless the previous holder may still be alive. */
-  claim(kinds: readonly KernelLock[], rivals: readonly RivalSocket[] = [], socket?: string): boolean {
+  claim(kinds: readonly KernelLock[], rivals: readonly RivalSocket[] = [], socket?: SocketId): boolean {
     if (!IS_LINUX) return true;
     const previous = this.#stateOfPrevious(kinds, rivals);
     if (previous === "valid") return false;
     if (previous === "expired") fs.unlinkSync(this.#path);
     try {
-      this.#own = { file: fs.openSync(this.#path, "wx", 0o600), kinds };
+      // The directory's owner must be able to read what a worker that ran as root has left.
+      this.#own = { file: fs.openSync(this.#path, "wx", 0o644), kinds };
       fs.writeFileSync(this.#own.file, noteText(kinds, socket));
     } catch (error) {
       // On a full disk, the storage may still run on the space that it has reserved.
@@ -66,14 +73,15 @@ export class HolderNote {
     return true;
   }
 
-  /** Adds a socket that was opened after `claim`. If that fails, the holder's death is only noticed later. */
-  nameSocket(socket: string | undefined): void {
+  /** Names a socket that was opened after `claim`. If that fails, the holder's death is only noticed later. */
+  nameSocket(socket: SocketId): void {
     const own = this.#own;
     if (own === undefined) return;
     O.tryCatch(() => {
-      // The note only grows, so it can be overwritten in place. Deno ignores the position of a string.
+      // Writing in place cannot replace a successor's note. Deno ignores the position of a string.
       const bytes = new TextEncoder().encode(noteText(own.kinds, socket));
       fs.writeSync(own.file, bytes, 0, bytes.length, 0);
+      fs.ftruncateSync(own.file, bytes.length);
     });
   }
 
@@ -133,7 +141,7 @@ export class HolderNote {
   }
 }
 
-function noteText(kinds: readonly KernelLock[], socket: string | undefined): string {
+function noteText(kinds: readonly KernelLock[], socket: SocketId | undefined): string {
   return JSON.stringify({ pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
 }
 

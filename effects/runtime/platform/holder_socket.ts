@@ -9,7 +9,8 @@ import fs from "node:fs";
 import net from "node:net";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
-import type { RivalSocket } from "../../../core/leadership/holder.ts";
+import type { RivalSocket, SocketId } from "../../../core/leadership/holder.ts";
+import { isMissing } from "../disk/unlinked.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { inspect, usesFallbackLock } from "./lock_file.ts";
 import { fileId } from "./lock_poller.ts";
@@ -20,6 +21,9 @@ const SOCKET_NAME = /^holder\.[0-9a-f]{12}\.sock$/;
 
 /** The room in a socket's address. Node silently truncates a longer path. */
 const MAX_ADDRESS_BYTES = 107;
+
+/** Beside the holder's socket, a standby meets those of other standbys during a takeover. */
+const MAX_REACHED = 16;
 
 const ACCEPT_RETRY_MS = 1_000;
 
@@ -34,9 +38,9 @@ export function needsSocket(path: string): boolean {
 // ---- The holder's side ----
 
 export interface HolderSocket {
-  readonly name: string;
-  /** See `RivalSocket`. */
-  readonly id: string | undefined;
+  readonly id: SocketId;
+  /** Whether its file was deleted, so that new standbys cannot find it. */
+  isDeleted(): boolean;
   close(): void;
 }
 
@@ -55,10 +59,12 @@ export async function openHolderSocket(directory: string): Promise<HolderSocket 
       return address === undefined ? undefined : ("Deno" in globalThis ? listenInDeno : listenInNode)(address);
     });
     if (stopListening === undefined) return undefined;
+    // The directory's mode decides who may connect. A holder that runs as root must not hide from the directory's owner.
+    fs.chmodSync(`${directory}/${draft}`, 0o666);
     // A socket also refuses connections between `bind` and `listen`, so it gets its name only now. Under that name it
     // outlasts an ended thread too, for which the runtime removes the path that it has bound.
     fs.renameSync(`${directory}/${draft}`, path);
-    return { name, id: socketId(path), close };
+    return { id: socketId(directory, name), isDeleted: () => isMissing(path), close };
   } catch {
     close();
     return undefined;
@@ -115,6 +121,8 @@ function listenInDeno(address: string): Promise<() => void> {
 export class RivalSockets {
   readonly #directory: string;
   #connection: net.Socket | undefined;
+  /** The names and inodes of the latest sockets that were found listening. */
+  #reached: ReadonlySet<string> = new Set();
   #refused: readonly string[] = [];
 
   constructor(directory: string) {
@@ -131,13 +139,16 @@ export class RivalSockets {
     this.disconnect();
     return withAddresses(this.#directory, async (addressOf) => {
       // Bun reports a lack of descriptors as a refused connection. This call fails for that lack first.
-      const names = fs.readdirSync(this.#directory).filter((name) => SOCKET_NAME.test(name) && name !== own?.name);
+      const names = fs.readdirSync(this.#directory).filter((name) => SOCKET_NAME.test(name) && name !== own?.id.name);
       const sockets: RivalSocket[] = [];
       for (const name of names) {
-        const id = socketId(`${this.#directory}/${name}`);
+        const id = socketId(this.#directory, name);
+        const file = `${name} ${fileId(`${this.#directory}/${name}`)}`;
         const state = await this.#connect(addressOf(name));
-        sockets.push({ id, state });
-        if (state === "listening") break;
+        sockets.push({ ...id, state, wasReached: this.#reached.has(file) });
+        if (state !== "listening") continue;
+        this.#reached = new Set([...this.#reached, file].slice(-MAX_REACHED));
+        break;
       }
       this.#refused = names.filter((_, i) => sockets[i]?.state === "refused");
       return sockets;
@@ -207,10 +218,10 @@ async function withAddresses<A>(
   }
 }
 
-function socketId(path: string): string | undefined {
+function socketId(directory: string, name: string): SocketId {
   const kernel = readProc("/proc/sys/kernel/random/boot_id", (path) => fs.readFileSync(path, "utf8"))?.trim();
-  const file = fileId(path);
-  return kernel && file ? `${path.slice(path.lastIndexOf("/") + 1)} ${file} ${kernel}` : undefined;
+  const file = fileId(`${directory}/${name}`);
+  return { name, origin: kernel && file ? `${file} ${kernel}` : undefined };
 }
 
 /** Deno reads `/proc` only with all permissions. */

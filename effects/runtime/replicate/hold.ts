@@ -82,18 +82,21 @@ export class Hold {
   #tick(): void {
     if (this.check()) return;
     this.#takeover.note.renew();
-    if (this.#socket === undefined && !this.#isOpeningSocket) void this.#openSocketIfNeeded();
+    if ((this.#socket?.isDeleted() ?? true) && !this.#isOpeningSocket) void this.#openSocketIfNeeded();
     this.#cancelTick = this.#clock.after(CHECK_MS, () => this.#tick());
   }
 
-  /** The first worker without `flock` may arrive after this one has taken over. */
+  /** The first worker without `flock` may arrive after this one has taken over, and a cleanup may delete the socket. */
   async #openSocketIfNeeded(): Promise<void> {
     const { directory, note, path } = this.#takeover;
     if (!O.getOrElse(() => false)(O.tryCatch(() => needsSocket(path)))) return;
     this.#isOpeningSocket = true;
-    this.#socket = await openHolderSocket(directory);
+    const socket = await openHolderSocket(directory);
     this.#isOpeningSocket = false;
-    if (this.#isReleased) this.#socket?.close();
-    else if (this.#socket !== undefined) note.nameSocket(this.#socket.id);
+    if (socket === undefined) return;
+    if (this.#isReleased) return socket.close();
+    note.nameSocket(socket.id);
+    this.#socket?.close();
+    this.#socket = socket;
   }
 }

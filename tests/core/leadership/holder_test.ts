@@ -3,8 +3,15 @@ import { hasLiveRival, isDisplaced, noteExpiryMs, type RivalSocket } from "../..
 import { table } from "./views.ts";
 
 const hidden = (...kinds: string[]) => ({ kinds, isVisible: false });
-const naming = (socket: string) => ({ ...hidden(), socket });
-const socket = (id: string | undefined, state: RivalSocket["state"]): RivalSocket => ({ id, state });
+const naming = (name: string) => ({ ...hidden(), socket: { name, origin: "here" } });
+const socket = (name: string, state: RivalSocket["state"], rest: Partial<RivalSocket> = {}): RivalSocket => ({
+  name,
+  origin: "here",
+  state,
+  wasReached: false,
+  ...rest,
+});
+const withoutOrigin = { ...hidden(), socket: { name: "a" } };
 
 table("the expiry of a holder's note", (given: Parameters<typeof noteExpiryMs>) => noteExpiryMs(...given), [
   ["a common lock", [["native", "sqlite"], hidden("sqlite")], 0],
@@ -21,7 +28,10 @@ table("the expiry of a holder's note", (given: Parameters<typeof noteExpiryMs>) 
   ["an unreadable note beside a dead socket", [[], null, [socket("a", "refused")]], 3_000],
   ["only an earlier holder's socket refuses", [[], naming("a"), [socket("b", "refused")]], 3_000],
   ["a note without a socket, beside a dead one", [["native"], hidden(), [socket("a", "refused")]], 30_000],
-  ["the same, if the dead one has no id", [[], hidden(), [socket(undefined, "refused")]], 3_000],
+  ["a copy of its socket refuses", [[], naming("a"), [socket("a", "refused", { origin: "there" })]], 3_000],
+  ["its socket's origin is unknown", [[], withoutOrigin, [socket("a", "refused", { origin: undefined })]], 3_000],
+  ["the same, but it has listened before", [[], withoutOrigin, [socket("a", "refused", { wasReached: true })]], 0],
+  ["another socket has listened before", [[], naming("a"), [socket("b", "refused", { wasReached: true })]], 3_000],
   ["its socket cannot be reached", [[], naming("a"), [socket("a", "unknown")]], 3_000],
   ["its socket was deleted", [[], naming("a"), []], 3_000],
 ]);
@@ -29,7 +39,7 @@ table("the expiry of a holder's note", (given: Parameters<typeof noteExpiryMs>) 
 table("whether another worker has the directory", hasLiveRival, [
   ["no socket", [], false],
   ["none listens", [socket("a", "refused"), socket("b", "unknown")], false],
-  ["one listens, even without an id", [socket("a", "refused"), socket(undefined, "listening")], true],
+  ["one listens", [socket("a", "refused"), socket("b", "listening")], true],
 ]);
 
 const HOLDER = { hasWrittenNote: true, usesFallback: true };

@@ -56,8 +56,9 @@ test("a note does not expire while its holder renews it, and is free once remove
 test("a socket that is named later proves its holder's death", () => {
   const { clock, lock, note } = setUp(["native"]);
   note.claim(["native"]);
-  note.nameSocket("late");
-  const isFreeBeside = (id: string): boolean => new HolderNote(lock, clock).isFree([], [{ id, state: "refused" }]);
+  for (const name of ["earlier", "late"]) note.nameSocket({ name, origin: "here" });
+  const isFreeBeside = (name: string): boolean =>
+    new HolderNote(lock, clock).isFree([], [{ name, origin: "here", state: "refused", wasReached: false }]);
   assertEquals([isFreeBeside("earlier"), isFreeBeside("late")], [false, true]);
   note.close();
 });

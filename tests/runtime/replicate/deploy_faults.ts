@@ -291,6 +291,12 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       outlastTimeouts(deploy),
     ]);
   },
+  "delete the socket": async (deploy) => {
+    const sockets = (): string[] => fs.readdirSync(deploy.directory).filter((name) => name.endsWith(".sock"));
+    const before = sockets();
+    for (const name of before) fs.unlinkSync(`${deploy.directory}/${name}`);
+    await deploy.until("a new socket", () => before.length === 0 || sockets().length > 0);
+  },
   "pause": (deploy) => deploy.pause(deploy.holder, () => outlastTimeouts(deploy)),
   "reload during a slow step": (deploy) =>
     deploy.untilNextRun(() => deploy.order(deploy.holder, { type: "reload", stepMs: OVERDUE_STEP_MS })),

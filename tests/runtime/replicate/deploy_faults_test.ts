@@ -96,7 +96,7 @@ const BARE: Traits = { isIsolated: true, lacksLocks: true };
 const BARE_RUNTIMES = Deno.build.os === "linux" ? INSTALLED_RUNTIMES.filter((runtime) => runtime !== "deno") : [];
 
 const BARE_SHORT_FORM: Readonly<Record<string, readonly string[]>> = {
-  node: ["block", "kill before slow standbys"],
+  node: ["block", "delete the socket", "kill before slow standbys"],
   bun: ["pause", "delete during a block"],
 };
 
