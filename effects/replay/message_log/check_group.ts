@@ -246,7 +246,7 @@ class GroupCheck implements GroupResult {
     };
     if (this.gap === null) this.#allowForGaps();
     this.#fold = new LogFold(native?.disk ?? "instant", options.step);
-    this.#hostCheck = native?.isRecorded ? new HostCheck() : null;
+    this.#hostCheck = native?.isRecorded ? new HostCheck(native.isJoined) : null;
     this.#reducerCheck = native === null ? null : new ReducerCheck({
       ...native,
       isComplete: () => this.#evidence.assumptions.complete,

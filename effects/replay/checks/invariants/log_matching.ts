@@ -63,8 +63,11 @@ export function logMatchingWithin(maxBytes: number): Check {
         bytes += footprintOf(entry);
         if (bytes > maxBytes) keepOnlyDigests();
       } else if (known.previousTerm !== previousTerm || !isSameEntry(known.entry, entry)) {
-        const theirs = `node ${known.by} has entry ${describeEntry(known.entry)} after term ${known.previousTerm}`;
-        violated(name, `${theirs}, but node ${by} has ${describeEntry(entry)} after term ${previousTerm}`);
+        const [before, now] = known.by === by ? ["had", "now has"] : ["has", `node ${by} has`];
+        const theirs = `node ${known.by} ${before} entry ${
+          describeEntry(known.entry)
+        } after term ${known.previousTerm}`;
+        violated(name, `${theirs}, but ${now} ${describeEntry(entry)} after term ${previousTerm}`);
       }
       previousTerm = entry.term;
     }

@@ -25,6 +25,8 @@ import { type SafetyViolation, violation } from "./rules.ts";
 const LEADER_CONTRADICTS_ITSELF =
   "It takes the previous index, the previous term or the entries from the wrong place in its log, or changes its log while it leads.";
 
+const ELECTED_AGAIN = "If it restarted in between, it lost its term and its log, and won the same term again.";
+
 const ENTRY_CHANGED =
   "As leader it takes the entries or the previous term from the wrong place in its log. Or as follower it skipped the consistency check, kept a conflicting entry or stored entries twice.";
 
@@ -110,8 +112,9 @@ function causeOfConflict(
     const hasRival = [...descending(evidence.nodes)].some(([id]) =>
       id !== from && nodeFacts(evidence, id, term).hasLed
     );
-    return hasRival
-      ? `Term ${term} has two leaders, and each creates its own entries.`
+    if (hasRival) return `Term ${term} has two leaders, and each creates its own entries.`;
+    return evidence.assumptions.restarted.includes(from)
+      ? `Leader ${from} sent both. ${ELECTED_AGAIN} Otherwise: ${LEADER_CONTRADICTS_ITSELF}`
       : `Leader ${from} sent both. ${LEADER_CONTRADICTS_ITSELF}`;
   }
   if (!known.receivers.includes(from)) return undefined;

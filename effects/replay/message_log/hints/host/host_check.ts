@@ -20,17 +20,16 @@ const MIN_LOST_STEPS = 10;
 const MAX_HINTS = 3;
 
 export class HostCheck {
-  readonly #watchers: readonly Watcher[] = [
-    new Restarts(),
-    new Membership(),
-    new WrongReports(),
-    new OverdueReports(),
-    new Ticks(),
-  ];
+  readonly #watchers: readonly Watcher[];
   readonly #recent = new Map<NodeId, HostStep[]>();
   /** After this finding, the steps of the log no longer form one history. */
   #oldState: Finding | null = null;
   #isStopped = false;
+
+  /** `isJoined` means that the order of the steps was reconstructed from the logs of several processes. */
+  constructor(isJoined: boolean) {
+    this.#watchers = [new Restarts(isJoined), new Membership(), new WrongReports(), new OverdueReports(), new Ticks()];
+  }
 
   started(node: Node, line: number): void {
     if (this.#isStopped) return;

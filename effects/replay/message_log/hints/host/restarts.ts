@@ -10,6 +10,7 @@ import type { Node } from "../../../../../core/node.ts";
 import type { Persist } from "../../../../../core/outbox.ts";
 import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
 import { entryOf } from "../../../common/entry_of.ts";
+import { isSelfAddressed } from "../../../common/message_origin.ts";
 import { Hasher, hashHeader } from "../../../recording/hash.ts";
 import type { Breach } from "./contract.ts";
 import type { Finding, HostStep, Watcher } from "./watcher.ts";
@@ -24,6 +25,18 @@ interface Stored {
   readonly lastIndex: number;
 }
 
+/** A message that waits for a write. Its delivery shows that the host took the write for durable. */
+interface Proof {
+  readonly stored: Stored;
+  /** The line that delivers it, or 0. */
+  line: number;
+  /** Whether the delivered message may be an equal one that the node sent after its restart. */
+  isAmbiguous: boolean;
+}
+
+/** The latest proof usually suffices. The others stand in for it if it turns out to be ambiguous. */
+const MAX_PEER_PROOFS = 64;
+
 /** At least this many of the latest messages are remembered with the write that they wait for. */
 const MIN_AWAITED = 10_000;
 
@@ -34,9 +47,9 @@ class Life {
   readonly changed: EntryId | null;
   readonly misplaced: EntryId | null;
   latest: Stored;
-  durable: Stored;
-  /** The line that shows that `durable` is. */
-  proofLine = 0;
+  /** The latest write that was reported to the node itself, and the later ones whose messages have reached peers. */
+  ownProof: Proof;
+  peerProofs: Proof[] = [];
   /** The writes that replace entries, each with the highest index that it keeps. */
   readonly overwrites: { readonly line: number; readonly kept: number }[] = [];
   /** Whether the host has reported that it repaired the log before this start. */
@@ -50,29 +63,47 @@ class Life {
       ({ index, term }) => previous?.knows(index) === true && !previous.matches(index, term),
     );
     this.misplaced = firstEntry(log, ({ index, term }) => term < log.termAt(index - 1));
-    this.latest = this.durable = storedIn(this, node, line);
+    this.latest = storedIn(this, node, line);
+    this.ownProof = { stored: this.latest, line: 0, isAmbiguous: false };
+  }
+
+  addProof(proof: Proof, isOwn: boolean): void {
+    const { line } = proof.stored;
+    if (line <= this.ownProof.stored.line) return;
+    if (isOwn) {
+      this.ownProof = proof;
+      if (this.peerProofs.length > 0) this.peerProofs = this.peerProofs.filter(({ stored }) => stored.line > line);
+    } else if (this.peerProofs.push(proof) > MAX_PEER_PROOFS) this.peerProofs.shift();
+  }
+
+  /** The proof of the latest write that is certainly durable. */
+  get bestProof(): Proof {
+    return this.peerProofs.reduce(
+      (best, one) => !one.isAmbiguous && one.stored.line > best.stored.line ? one : best,
+      this.ownProof,
+    );
   }
 }
 
 /**
- * By kind and index, the write that each message waits for. Null once that is known to be durable, if equal messages
- * from before and after a restart may be confused, or if the message may have been forgotten.
+ * The messages that wait for a write, by kind and index. Null if equal messages from before and after a restart may be
+ * confused, or if the message may have been forgotten.
  */
 class AwaitedWrites {
-  #latest = new Map<number, Map<number, Stored | null>>();
-  #earlier = new Map<number, Map<number, Stored | null>>();
+  #latest = new Map<number, Map<number, Proof | null>>();
+  #earlier = new Map<number, Map<number, Proof | null>>();
   #updates = 0;
   /** By kind, the highest index that was forgotten. */
   readonly #forgotten = new Map<number, number>();
 
-  get(kind: number, index: number): Stored | null | undefined {
+  get(kind: number, index: number): Proof | null | undefined {
     const latest = this.#latest.get(kind)?.get(index);
     const known = latest === undefined ? this.#earlier.get(kind)?.get(index) : latest;
     return known === undefined && index <= (this.#forgotten.get(kind) ?? -1) ? null : known;
   }
 
-  set(kind: number, index: number, stored: Stored | null): void {
-    entryOf(this.#latest, kind, () => new Map()).set(index, stored);
+  set(kind: number, index: number, proof: Proof | null): void {
+    entryOf(this.#latest, kind, () => new Map()).set(index, proof);
     if (++this.#updates < MIN_AWAITED) return;
     for (const [kind, slots] of this.#earlier) {
       this.#forgotten.set(kind, Math.max(this.#forgotten.get(kind) ?? -1, ...slots.keys()));
@@ -86,6 +117,12 @@ export class Restarts implements Watcher {
   readonly #logs = new Map<NodeId, Log>();
   readonly #awaited = new AwaitedWrites();
   readonly #hasher = new Hasher();
+  readonly #isJoined: boolean;
+
+  /** In a joined run, a delivery may be placed before the step that really sent it, if an earlier one sent its like. */
+  constructor(isJoined: boolean) {
+    this.#isJoined = isJoined;
+  }
 
   started(node: Node, line: number, isResumed: boolean): void {
     entryOf(this.#lives, node.id, () => []).push(new Life(node, this.#logs.get(node.id), line, isResumed));
@@ -97,10 +134,11 @@ export class Restarts implements Watcher {
     if (life === undefined) return;
     if (after.log !== before.log) this.#logs.set(after.id, after.log);
     life.isRepaired ||= message.type === "EntriesLost";
-    this.#withSlot(message, after.id, (stored) => {
-      if (stored === undefined || stored === null) return stored;
-      if (stored.line > stored.life.durable.line) [stored.life.durable, stored.life.proofLine] = [stored, line];
-      return null;
+    this.#withSlot(message, after.id, (proof) => {
+      if (proof?.line !== 0) return proof;
+      proof.line = line;
+      proof.stored.life.addProof(proof, isSelfAddressed(message));
+      return proof;
     });
     for (const effect of outbox) if (effect.type === "Persist") this.#takeWrite(life, effect, before, after, line);
   }
@@ -116,11 +154,12 @@ export class Restarts implements Watcher {
     const kept = O.isSome(snapshot) ? before.commit : (entries.at(0)?.index ?? Infinity) - 1;
     if (kept < before.log.lastIndex) life.overwrites.push({ line, kept });
     for (const message of then) {
-      this.#withSlot(
-        message,
-        after.id,
-        (known) => known === undefined ? life.latest : known?.life === life ? known : null,
-      );
+      this.#withSlot(message, after.id, (known) => {
+        if (known === undefined) return { stored: life.latest, line: 0, isAmbiguous: false };
+        if (known === null || known.stored.life === life) return known;
+        known.isAmbiguous = this.#isJoined;
+        return null;
+      });
     }
   }
 
@@ -128,15 +167,15 @@ export class Restarts implements Watcher {
   #withSlot(
     message: Message,
     node: NodeId,
-    update: (known: Stored | null | undefined) => Stored | null | undefined,
+    update: (known: Proof | null | undefined) => Proof | null | undefined,
   ): void {
     const index = promisedIndexOf(message);
     if (index === null) return;
     const kind = this.#kindOf(message, node);
     const known = this.#awaited.get(kind, index);
-    const stored = update(known) ?? null;
+    const proof = update(known) ?? null;
     // A message that the log has not produced is in flight from before its first line, or from lost steps.
-    if (stored !== known) this.#awaited.set(kind, index, stored);
+    if (proof !== known) this.#awaited.set(kind, index, proof);
   }
 
   /** Identifies a message apart from its index. Building a string would cost more than the reducer's step. */
@@ -177,7 +216,7 @@ function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): 
 
 function lossBetween(previous: Life, life: Life): Finding | null {
   const { changed, isRepaired, isResumed, line, misplaced, start } = life;
-  const { durable, proofLine } = previous;
+  const { line: proofLine, stored: durable } = previous.bestProof;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
   const { commit, id, lastIndex, term, vote } = start;
   const finding = (breach: Breach, text: string): Finding => ({
@@ -193,6 +232,14 @@ function lossBetween(previous: Life, life: Life): Finding | null {
     (lowest, one) => one.line > durable.line ? Math.min(lowest, one.kept) : lowest,
     durable.lastIndex,
   );
+  const own = previous.ownProof.stored;
+  // The host may have sent the acknowledgement before the write, so that nothing was ever stored.
+  if (lastIndex < kept && lastIndex >= own.lastIndex && term >= own.term) {
+    return finding(
+      "entries",
+      `with a log that ends at index ${lastIndex}, but had told a peer that it has index ${kept}`,
+    );
+  }
   if (term === 0 && lastIndex === 0 && kept > 0) {
     return finding("restart", `empty, but had stored term ${durable.term} and entries up to index ${kept}`);
   }
