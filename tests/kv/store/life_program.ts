@@ -10,6 +10,7 @@ import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertGreaterOrEqual, assertMatch } from "@std/assert";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { volumeSpace } from "../../../effects/runtime/disk/volume.ts";
 import { spaceLimitOf } from "../../../effects/runtime/input/no_space.ts";
 import { reasonOf } from "../../../effects/runtime/problem.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
@@ -23,6 +24,9 @@ const STEPS = 70;
 const BLOCKED_MS = 60;
 /** Without an obstacle, the store counts as stuck after this long. */
 const STUCK_MS = 30_000;
+
+/** The size to which a WAL must shrink once nothing holds it. */
+const MAX_FREED_WAL_BYTES = volumeSpace(volume)!.totalBytes / 4;
 
 /** The errors that an injected fault excuses. */
 const OBSTRUCTED = /disk is full|disk I\/O error|is locked|another program/;
@@ -38,6 +42,11 @@ function within<A>(ms: number, work: Promise<A>): Promise<A | null> {
   const timer = Promise.withResolvers<null>();
   const cancel = systemClock.after(ms, () => timer.resolve(null));
   return Promise.race([work, timer.promise]).finally(cancel);
+}
+
+function walBytes(): number {
+  return fs.readdirSync(folder).filter((name) => name.endsWith("-wal"))
+    .reduce((sum, name) => sum + (fs.statSync(`${folder}/${name}`, { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
 class StoreProcess {
@@ -109,6 +118,8 @@ class Life {
       this.steps.push(name);
       await action();
     }
+    await this.#recover();
+    await this.#readForLong();
     await this.#recover();
     await this.#stop();
     await this.#open();
@@ -219,9 +230,29 @@ class Life {
     fs.truncateSync(filler, Math.max(0, fs.statSync(filler).size - leftBytes));
   }
 
+  /** A reader lets the WAL grow large, and no write follows its end. Random steps seldom come to that. */
+  async #readForLong(): Promise<void> {
+    this.steps.push("long read");
+    if (this.#below(3) === 0) await this.#snapshot();
+    else this.#openOutside(this.#below(2) === 0, true);
+    const hasRoom = (): boolean => volumeSpace(volume)!.freeBytes > MAX_FREED_WAL_BYTES;
+    const rows = Array.from({ length: 20 }, (_, i): Row => [`key${i}`, 16_000]);
+    while (walBytes() <= MAX_FREED_WAL_BYTES && hasRoom()) {
+      if (!await this.#isReady()) continue;
+      await this.#call({ type: "write", index: this.#batches.push(rows), rows });
+      await this.#call({ type: "flush" });
+    }
+    while (hasRoom() && !await this.#isReady());
+    if (walBytes() > MAX_FREED_WAL_BYTES) count("large WALs");
+  }
+
   #toggleOutside(): void {
     const [readOnly, keepsReading] = [this.#below(2) === 0, this.#below(4) > 0];
-    if (this.#outside !== null) return this.#closeOutside();
+    if (this.#outside === null) this.#openOutside(readOnly, keepsReading);
+    else this.#closeOutside();
+  }
+
+  #openOutside(readOnly: boolean, keepsReading: boolean): void {
     const name = fs.readdirSync(folder).find((name) => /^pairs-\d+\.db$/.test(name));
     this.steps.push(readOnly ? "(read-only)" : "(writable)");
     this.#outside = new DatabaseSync(`${folder}/${name}`, { readOnly });
@@ -323,11 +354,7 @@ class Life {
     this.#closeOutside();
     await this.#endSnapshot();
     await this.#isReady();
-    const { blocks, bsize } = fs.statfsSync(volume);
-    const walBytes = (): number =>
-      fs.readdirSync(folder).filter((name) => name.endsWith("-wal"))
-        .reduce((sum, name) => sum + (fs.statSync(`${folder}/${name}`, { throwIfNoEntry: false })?.size ?? 0), 0);
-    for (const began = systemClock.now(); walBytes() > blocks * bsize / 4; await wait(5, systemClock)) {
+    for (const began = systemClock.now(); walBytes() > MAX_FREED_WAL_BYTES; await wait(5, systemClock)) {
       assert(systemClock.now() - began < STUCK_MS, `the WAL keeps ${walBytes()} bytes without an obstacle`);
     }
     await this.#write();
