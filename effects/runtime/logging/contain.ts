@@ -13,11 +13,21 @@ export function contain<Args extends unknown[], Result>(
   source: string,
   work: (...args: Args) => Result,
 ): (...args: Args) => Result | undefined {
+  return catching(work, (error) => logFailureOnce(logger, source, error));
+}
+
+/** Passes each exception of `work` to `report`. That includes rejections, because a program's method may be `async`. */
+function catching<Args extends unknown[], Result>(
+  work: (...args: Args) => Result,
+  report: (error: unknown, args: Args) => void,
+): (...args: Args) => Result | undefined {
   return (...args) => {
     try {
-      return work(...args);
+      const result = work(...args);
+      if (result instanceof Promise) result.catch((error) => report(error, args));
+      return result;
     } catch (error) {
-      logFailureOnce(logger, source, error);
+      report(error, args);
       return undefined;
     }
   };
@@ -42,11 +52,15 @@ export function containMethods<Name extends string, Observer extends Record<Name
   return methods as Contained<Observer, Name>;
 }
 
-/** Returns a logger that never throws. The first exception of `logger` is written to standard error. */
+/** Returns a logger that never throws. Standard error gets the first exception of `logger`, and the errors it drops. */
 export function containLogger(logger: Logger): Logger {
   // `errorLogger` itself would report only one of all the loggers in this process.
   const standardError: Logger = { log: (...event) => errorLogger.log(...event) };
-  return containMethods(standardError, "logger", logger, ["log"]);
+  const log = catching((...event: Parameters<Logger["log"]>) => logger.log(...event), (error, event) => {
+    logFailureOnce(standardError, "logger", error);
+    standardError.log(...event);
+  });
+  return { log };
 }
 
 /** The sources whose failure each logger has received. Most of them run on every tick or request. */

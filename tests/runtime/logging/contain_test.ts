@@ -1,10 +1,11 @@
 // An exception from code that only serves an alarm or a diagnosis never ends a node or a job.
-import { assert, assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { stub } from "@std/testing/mock";
 import * as E from "fp-ts/lib/Either.js";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import type { NodeHandle } from "../../../effects/runtime/node/api.ts";
 import { SelfWatch } from "../../../effects/runtime/node/leadership/self_watch.ts";
+import { containLogger } from "../../../effects/runtime/logging/contain.ts";
 import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
 import { OutageWatch } from "../../../effects/runtime/replicate/outage_watch.ts";
 import * as raft from "../../../mod.ts";
@@ -142,6 +143,31 @@ for (const [name, { install, options, source }] of FAULTS) {
     assert(count >= 1 && count <= 3, `each node must report it once, got ${reports}`);
   });
 }
+
+Deno.test("a store and its job continue if asynchronous observers reject, or a tracer returns null", async () => {
+  const reject = (): Promise<never> => Promise.reject(new Error("injected"));
+  using standardError = stub(console, "error");
+  await runStores(() => ({ logger: { log: reject }, tracer: { proposal: () => null as unknown as undefined } }));
+  assertMatch(`${standardError.calls[0].args[0]}`, /source=logger.*injected/);
+  const logged = await runStores(() => ({
+    meters: { sync: reject, apply: reject },
+    tracer: { proposal: () => ({ ...TRACE, applied: reject }) },
+  }));
+  const sources = new Set(logged.flatMap((line) => /"source":"(\w+)"/.exec(line)?.[1] ?? []));
+  assertEquals(sources, new Set(["meters", "tracer"]));
+});
+
+Deno.test("an error that the logger fails to log goes to standard error", () => {
+  using standardError = stub(console, "error");
+  const logger = containLogger({ log: () => JSON.parse("") });
+  logger.log("info", "The node has started.");
+  logger.log("error", "The job has failed.");
+  const lines = standardError.calls.map(({ args }) => `${args[0]}`);
+  assertEquals(lines.map((line) => /DiagnosticFailed|started|job has failed/.exec(line)?.[0]), [
+    "DiagnosticFailed",
+    "job has failed",
+  ]);
+});
 
 /** The ways in which the comparison of two calls of `startJob` can fail. */
 const CALL_FAULTS: Readonly<Record<string, (job: raft.LeaderJob) => Disposable>> = {

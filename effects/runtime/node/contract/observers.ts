@@ -23,7 +23,7 @@ function containTracer(tracer: NodeTracer, logger: Logger): NodeTracer {
     proposal: contain(logger, "tracer", () => {
       const trace = tracer.proposal();
       const stages = ["forwarded", "appended", "committed", "applied", "failed"] as const;
-      return trace && containMethods(logger, "tracer", trace, stages);
+      return trace ? containMethods(logger, "tracer", trace, stages) : undefined;
     }),
   };
 }
