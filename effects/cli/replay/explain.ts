@@ -98,12 +98,13 @@ function explainRecordings(
   words: DescribeOptions,
 ): TaskEither<Problem, Explanation> {
   const isOverview = !needsPayloads(options) && options.term === undefined;
+  const hasOwnHost = reportsOf(input.recordings).length > 0;
   return pipe(
     loadTimelines(input, options),
     TE.flatMap(({ preface, timelines }) =>
       pipe(
         timelines,
-        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words)),
+        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words, { hasOwnHost })),
         T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
           timelines,
@@ -151,6 +152,7 @@ function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
+  source: { readonly hasOwnHost: boolean },
 ): TaskEither<Problem, readonly Chapter[]> {
   return attempt(async () => {
     const answer = answerQuery(timeline, options, words);
@@ -163,7 +165,7 @@ function buildChapters(
     const elsewhere = logs?.elsewhere;
     const chapters = range === null
       ? [
-        { title: "", sentences: explainFindings(timeline, findings, elsewhere) },
+        { title: "", sentences: explainFindings(timeline, findings, elsewhere, source) },
         { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
         { title: "Other anomalies", sentences: explainOddities(timeline) },
       ]

@@ -31,6 +31,7 @@ export function explainFindings(
   timeline: Timeline,
   findings?: readonly Finding[],
   elsewhere: KnownElsewhere = { incidents: [], of: () => [] },
+  { hasOwnHost = false }: { readonly hasOwnHost?: boolean } = {},
 ): readonly Sentence[] {
   const { at } = timeline.columns;
   const narrator = new Narrator();
@@ -53,8 +54,9 @@ export function explainFindings(
   }
   for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
   const known = [...all, ...others];
-  for (const step of known.some(({ to }) => to === null) ? nextStepsOf(timeline, known) : []) {
-    narrator.say(0, `Next: ${step}`);
+  // The next steps are commands for raftfold's nodes, which another host of the reducer does not have.
+  if (!hasOwnHost && known.some(({ to }) => to === null)) {
+    for (const step of nextStepsOf(timeline, known)) narrator.say(0, `Next: ${step}`);
   }
   return narrator.sentences;
 }

@@ -20,8 +20,17 @@ export function explainDifference(logged: PeerMessage, sent: PeerMessage | undef
     if (logged.type === "Heartbeat" && counterpart === undefined) return HEARTBEATS_NEED_TICKS;
     const why = logged.type === "Append" ? explainAppend(logged, sender) : null;
     if (why !== null) return why;
+    if (logged.type === "Append" && counterpart === undefined) {
+      return 'its entries match the leader\'s log, but the reducer sends them only after a "Propose" or a response';
+    }
   }
   return counterpart === undefined ? null : compareFields(logged, counterpart);
+}
+
+/** Whether one of two responses of a term accepts, and the other refuses. */
+export function isOppositeAnswer(logged: PeerMessage, sent: PeerMessage): boolean {
+  const [said, expected] = [paperFields(logged), paperFields(sent)];
+  return logged.term === sent.term && (said.success !== expected.success || said.voteGranted !== expected.voteGranted);
 }
 
 /** Compares with the leader's log, because the reducer's latest append may cover other indexes. */

@@ -29,7 +29,7 @@ import { entryOf } from "../common/entry_of.ts";
 import { isFromLeader } from "./hints/hint.ts";
 import type { LogStep } from "./log_fold.ts";
 import { SentMessages } from "./sent_messages.ts";
-import { explainDifference } from "./message_difference.ts";
+import { explainDifference, isOppositeAnswer } from "./message_difference.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
 const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
@@ -172,6 +172,7 @@ export class ReducerCheck {
   #unproven: { readonly line: number; readonly text: string } | null = null;
   #hasMatched = false;
   #hasNoted = false;
+  #hasNotedAnswer = false;
 
   constructor(options: ReducerCheckOptions) {
     const committed = new CommittedTerms(MAX_KEPT_BYTES);
@@ -254,12 +255,18 @@ export class ReducerCheck {
     if (sender !== undefined && receivers.has(sender.id)) {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
+      const isOpposite = !isRecorded && sent !== undefined && isOppositeAnswer(logged, sent.message);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
         report(unsentMessageViolation(logged, line, sent?.line));
-      } else if (!this.#hasNoted) {
+      } else if (!this.#hasNoted || (isOpposite && !this.#hasNotedAnswer)) {
+        // The first difference is often harmless, and must not hide a wrong answer.
+        const what = this.#hasNoted
+          ? "has the opposite of the reducer's answer"
+          : "is the first to differ from the reducer";
         const difference = explainDifference(logged, sent?.message, sender);
+        this.#hasNotedAnswer = isOpposite;
         note(
-          `${describeLine(line).replace(/^line /, "Line ")} is the first to differ from the reducer: ` +
+          `${describeLine(line).replace(/^line /, "Line ")} ${what}: ` +
             `${sends.describe(logged, sender, describeLine)}. ` +
             `${difference === null ? "" : `${capital(difference)}. `}The log may omit inputs of that node.`,
         );

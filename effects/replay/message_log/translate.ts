@@ -1,4 +1,5 @@
 // Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { OrderedPlace, PlacedRecord } from "../recording/record.ts";
@@ -39,6 +40,14 @@ interface RunPart {
 interface EventPosition {
   readonly line: number;
   readonly at: number | null;
+}
+
+interface LogTimes {
+  readonly moments: readonly EventPosition[];
+  /** The time of the events before the first timestamp. */
+  readonly firstTime: number;
+  /** Whether the times come from the clocks of several processes. */
+  readonly needsAlignment: boolean;
 }
 
 const BATCH_SIZE = 256;
@@ -83,14 +92,16 @@ export async function translateLogs(
       const place = story.isJoined ? story.locate(line) : { file, line };
       return { file: place.file, at: place.line, unit: "line" };
     };
+    const sequenced = !story.isJoined || firstTime === null;
+    const times = { moments, firstTime: firstTime ?? 0, needsAlignment: !sequenced };
     return listed.map(([id, parts]): LoggedNode => ({
       name: nodes.size === 1 ? file : `${file}/node-${id}`,
-      sequenced: !story.isJoined || firstTime === null,
+      sequenced,
       timed: firstTime !== null,
       report,
       story,
       joining,
-      records: () => batches(recordsWithPositions(placeOf, parts, moments, firstTime ?? 0), checkMemory),
+      records: () => batches(recordsWithPositions(placeOf, parts, times), checkMemory),
     }));
   });
 }
@@ -108,11 +119,16 @@ function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: bool
 function* recordsWithPositions(
   placeOf: (line: number) => OrderedPlace,
   parts: readonly RunPart[],
-  moments: readonly EventPosition[],
-  firstTime: number,
+  { firstTime, moments, needsAlignment }: LogTimes,
 ): Generator<PlacedRecord> {
+  // Clocks are aligned run by run, so each run needs a start time, and steps that are timed from that start.
+  const starts = new Map<number, number>();
+  for (const { inputs, run } of needsAlignment ? parts : []) {
+    if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments[inputs[0].ms].at ?? firstTime));
+  }
+  const dateOf = (run: number) => O.map((ms: number) => new Date(ms).toISOString())(O.fromNullable(starts.get(run)));
   const runs = parts.map(({ before, inputs, node, run }): Run => ({
-    ...runOf(node, [], { run, sequence: run }),
+    ...runOf(node, [], { run, sequence: run, began: dateOf(run) }),
     before,
     inputs,
     ended: false,
@@ -126,7 +142,7 @@ function* recordsWithPositions(
       line = moment.line;
       const place: OrderedPlace = { ...placeOf(line), order: record.ms };
       yield {
-        record: { ...record, ms: moment.at ?? firstTime },
+        record: { ...record, ms: (moment.at ?? firstTime) - (starts.get(parts[part - 1].run) ?? 0) },
         place,
       };
     }

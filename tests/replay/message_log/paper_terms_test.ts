@@ -152,3 +152,15 @@ describe("the note on the first line that differs from the reducer", () => {
     });
   }
 });
+
+Deno.test("a harmless difference does not hide a later false acknowledgement", () => {
+  const log = logOf(
+    headerWith({ currentTerm: 2, role: "leader", log: [{ term: 1, command: "a" }, "b"] }),
+    { ...APPEND, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: ["b"] },
+    { type: "AppendEntriesResponse", from: 2, to: 1, term: 2, success: true },
+  );
+  const notes = right(checkLog(log)).notes.join("\n");
+  assertStringIncludes(notes, "Its entries match the leader's log");
+  assertStringIncludes(notes, "Line 3 has the opposite of the reducer's answer");
+  assertStringIncludes(notes, "success true instead of false");
+});
