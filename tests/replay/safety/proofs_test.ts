@@ -188,6 +188,13 @@ describe("after a message differs from the reducer", () => {
     assertEquals(rulesOf(header, append(3, 2, 3, [1, 3], 0)), []);
   });
 
+  it("a stated entry and a sent one must have the same data, if both give any", () => {
+    const header = { nodes: [{ id: 1, term: 1, commit: 1, log: ["a"] }, 2, 3] };
+    const sent = (entry: unknown): Line => ({ type: "Append", from: 3, to: 2, term: 1, entries: [entry], commit: 1 });
+    assertEquals(rulesOf(header, sent("b")), ["log-matching"]);
+    for (const entry of ["a", { term: 1 }]) assertEquals(rulesOf(header, sent(entry)), []);
+  });
+
   it("a commit counts even if no message announces it", () => {
     const differing = { type: "Heartbeat", from: 1, to: 2, term: 4, read: 7 };
     const committed = [stated([], [], []), ...election(1, 4, [2]), differing, ...replication(1, 4, [2], [4])];

@@ -4,11 +4,12 @@
 // It needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the fields
 // have in the native format, which other implementations need not share.
 import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
+import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../../core/entry.ts";
+import type { Log } from "../../../../core/log.ts";
 import type { Append, Heartbeat, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { changesMembership, describeOlderCommit } from "./check_message.ts";
-import { majorityIndex, type Observed } from "./evidence.ts";
+import { digestOf, majorityIndex, type Observed } from "./evidence.ts";
 import { describePosition, MAX_TERMS_SEARCHED } from "./leader_logs.ts";
 import { type ProofLine, type SafetyViolation, violation } from "./rules.ts";
 
@@ -54,11 +55,14 @@ export class CommitProof {
   /** By the term in which the commit is known. */
   readonly #commits = new Map<number, Commit>();
   readonly #starts = new Map<number, TermStart>();
+  /** The latest stated log of each node. */
+  readonly #stated = new Map<NodeId, { readonly log: Log; readonly line: number }>();
   /** The highest commit index in any state or message. */
   #highestCommit = 0;
   #voters: readonly NodeId[] | null = null;
   #mayChangeVoters = false;
   #hasConflict = false;
+  #hasOtherData = false;
 
   constructor(report: (violation: SafetyViolation) => void) {
     this.#report = report;
@@ -77,6 +81,8 @@ export class CommitProof {
     this.#mayChangeVoters ||= voters.join() !== this.#voters.join() || votersOutgoing.length > 0 ||
       entries.some((entry) => entry.index > applied && isConfChange(entry));
     this.#addStarts(log.snapshot, entries);
+    this.#compareWithStated(entries, line);
+    this.#stated.set(id, { log, line });
     this.#highestCommit = Math.max(this.#highestCommit, commit);
     if (log.knows(commit)) this.#addCommit(term, id, log.idAt(commit), line);
     const leader = role === "leader" ? this.#leaderOf(id, term) : null;
@@ -131,6 +137,7 @@ export class CommitProof {
     if (message.type === "Append") {
       const { entries, prev } = message;
       this.#addStarts(prev, entries);
+      this.#compareWithStated(entries, line);
       this.#addShown(leader, prev, entries, line);
       if (commit < (leader.firstCommit?.index ?? Infinity)) leader.firstCommit = { index: commit, line };
       this.#addAnnounced(leader, entries.at(-1) ?? prev, commit, line);
@@ -189,6 +196,24 @@ export class CommitProof {
       }
     }
     if (index > (this.#commits.get(knownIn)?.index ?? 0)) setBounded(this.#commits, knownIn, commit);
+  }
+
+  /** The rule for messages compares only appends with each other. An entry without data may have left it out. */
+  #compareWithStated(entries: readonly Entry[], line: number): void {
+    if (!this.isActive || this.#hasOtherData) return;
+    for (const [node, { line: statedLine, log }] of this.#stated) {
+      const other = entries.find(({ data, index, term }) => {
+        if (index < log.first || !log.matches(index, term)) return false;
+        const [a, b] = [data, log.at(index).data].map((one) => one.length === 0 ? null : digestOf(one));
+        return a !== null && b !== null && a !== b;
+      });
+      if (other === undefined) continue;
+      this.#hasOtherData = true;
+      const message = `two entries at ${describePosition(other)} have different data`;
+      return this.#report(
+        violation("log-matching", line, message, [{ line: statedLine, note: `the log of node ${node}` }]),
+      );
+    }
   }
 
   #compareCommits(first: Commit, second: Commit): void {
