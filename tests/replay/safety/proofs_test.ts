@@ -154,10 +154,12 @@ describe("a header with empty nodes", () => {
   const HEADER = { nodes: [1, 2, 3, 4, 5] };
 
   it("leaves no room for votes or acknowledgements before the first line", () => {
-    assertEquals(rulesOf(HEADER, ...election(1, 1, [2]).slice(1), append(1, 2, 1, [1], 0)), [
+    // Without the header, these nodes could have answered requests that precede the log.
+    const unasked = [3, 4, 5].map((node) => ({ node, type: "Tick" }));
+    assertEquals(rulesOf(HEADER, ...unasked, ...election(1, 1, [2]).slice(1), append(1, 2, 1, [1], 0)), [
       "leader-without-majority",
     ]);
-    const replicated = [...election(1, 1, [2, 3]), ...replication(1, 1, [2], [1])];
+    const replicated = [...unasked, ...election(1, 1, [2, 3]), ...replication(1, 1, [2], [1])];
     assertEquals(rulesOf(HEADER, ...replicated, append(1, 2, 1, [1], 1, 1)), ["commit-without-majority"]);
   });
 
