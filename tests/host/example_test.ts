@@ -12,7 +12,7 @@ import { times } from "../support/times.ts";
 import { change, command, ExampleCluster } from "./example_cluster.ts";
 
 Deno.test("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
-  const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(200, 4), exerciseSnapshots: true });
+  const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 4), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
 });
