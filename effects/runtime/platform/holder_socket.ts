@@ -10,7 +10,6 @@ import net from "node:net";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import type { RivalSocket, SocketId } from "../../../core/leadership/holder.ts";
-import { isMissing } from "../disk/unlinked.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { inspect, usesFallbackLock } from "./lock_file.ts";
 import { fileId } from "./lock_poller.ts";
@@ -64,7 +63,8 @@ export async function openHolderSocket(directory: string): Promise<HolderSocket 
     // A socket also refuses connections between `bind` and `listen`, so it gets its name only now. Under that name it
     // outlasts an ended thread too, for which the runtime removes the path that it has bound.
     fs.renameSync(`${directory}/${draft}`, path);
-    return { id: socketId(directory, name), isDeleted: () => isMissing(path), close };
+    const isDeleted = (): boolean => O.exists((id) => id === undefined)(O.tryCatch(() => fileId(path)));
+    return { id: socketId(directory, name), isDeleted, close };
   } catch {
     close();
     return undefined;
