@@ -151,7 +151,7 @@ function closeOutsideConnections({ findings }: Trouble): Steps {
     alerted(findings, "DatabaseInUse"),
     (nodes) =>
       `Close the program that has the database of ${nodes} open, such as \`sqlite3\` or a backup tool. The node then ` +
-      "frees its WAL by itself. Never delete the WAL.",
+      "continues by itself. Never delete the WAL.",
   );
 }
 

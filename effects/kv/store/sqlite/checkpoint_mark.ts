@@ -175,7 +175,7 @@ function checkResult(path: string, header: Header | null, { result }: Mark, walP
         return content !== null && checksumOf(content) === expected;
       }));
   if (!hasResult) {
-    throw new StateCorruption(`The database is corrupt: a checkpoint was interrupted, and ${walProblem}.`);
+    throw new StateCorruption(`The database is corrupt: a checkpoint was blocked or interrupted, and ${walProblem}.`);
   }
 }
 

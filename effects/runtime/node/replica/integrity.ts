@@ -93,7 +93,9 @@ export class Integrity {
     if (O.isNone(lost)) return;
     const what =
       `it lost log entries up to index ${lost.value.index} to corruption and waits for a member that has them`;
-    this.#alert("logLost", node.id, `${what}. Start every member. If none has them, restore a backup`);
+    const advice = 'Start every member. If none has them, read "When repair is impossible" in ' +
+      "docs/guides/integrity.md before you restore a backup: the data may still be in this directory";
+    this.#alert("logLost", node.id, `${what}. ${advice}`);
     this.#log.tick();
   }
 
