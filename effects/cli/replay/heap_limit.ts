@@ -1,5 +1,10 @@
-// Refuses a message log before it exhausts the heap, which would abort the process with nothing but a stack trace.
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+// Keeps the memory for a long message log small, and refuses a log before it exhausts the heap, which would abort the
+// process with nothing but a stack trace.
+//
+// V8 lets garbage grow to three times the live objects, and more dead buffers pile up outside the heap. Forcing a
+// collection changes process-wide state, so the library does not do it.
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 
 const MIB = 2 ** 20;
@@ -10,15 +15,33 @@ const MAX_YOUNG_BYTES = 96 * MIB;
 /** V8 collects garbage long before this share is used, and gives up soon after it. */
 const MAX_USED_SHARE = 0.8;
 
-/** Call regularly while a log is read or checked. Throws a {@linkcode BadInput}. */
-export function requireFreeHeap(): void {
-  const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics();
-  const oldLimit = Math.max(limit - MAX_YOUNG_BYTES, limit / 4);
-  if (used < MAX_USED_SHARE * oldLimit) return;
-  const young = getHeapSpaceStatistics().filter(({ space_name: name }) => name.startsWith("new_"));
-  if (young.reduce((old, space) => old - space.space_used_size, used) < MAX_USED_SHARE * oldLimit) return;
-  const mib = Math.round(oldLimit / MIB);
-  throw new BadInput(
+/** Garbage is collected once memory has grown by this much, or by the size of the live objects if that is more. */
+const MIN_GROWTH_BYTES = 32 * MIB;
+
+/** Returns a function to call regularly while a log is read or checked. It throws a {@linkcode BadInput}. */
+export function heapGuard(): () => void {
+  let collect: (() => void) | undefined;
+  let threshold = oldBytes() + getHeapStatistics().external_memory + 2 * MIN_GROWTH_BYTES;
+  return () => {
+    const { external_memory: external, heap_size_limit: limit } = getHeapStatistics();
+    const [old, oldLimit] = [oldBytes(), Math.max(limit - MAX_YOUNG_BYTES, limit / 4)];
+    if (old >= MAX_USED_SHARE * oldLimit) throw tooLarge(Math.round(oldLimit / MIB));
+    if (old + external < threshold) return;
+    if (collect === undefined) setFlagsFromString("--expose-gc");
+    collect ??= runInNewContext("globalThis.gc");
+    collect?.();
+    const live = oldBytes();
+    threshold = live + getHeapStatistics().external_memory + Math.max(MIN_GROWTH_BYTES, live);
+  };
+}
+
+function oldBytes(): number {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith("new_"));
+  return spaces.reduce((sum, space) => sum + space.space_used_size, 0);
+}
+
+function tooLarge(mib: number): BadInput {
+  return new BadInput(
     `The log does not fit into the JavaScript heap of ${mib} MiB. Pass a shorter one, such as its first lines, or ` +
       `raise the limit with DENO_V8_FLAGS=--max-old-space-size=${2 * mib}. ` +
       '"Speed" in docs/reference/message-logs.md says what takes memory.',

@@ -18,7 +18,7 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
-import { requireFreeHeap } from "./heap_limit.ts";
+import { heapGuard } from "./heap_limit.ts";
 
 export interface InputOptions {
   /** The run to read from an etcd conformance recording, or the test of a log. */
@@ -37,7 +37,7 @@ export function openInput(
     findRecordings(paths, run),
     TE.flatMap((found) =>
       pipe(
-        readFiles(found, output, (count) => openFound(found, { verify, count, checkMemory: requireFreeHeap })),
+        readFiles(found, output, (count) => openFound(found, { verify, count, checkMemory: heapGuard() })),
         TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
         TE.tapIO((recordings) => () => joiningOf(recordings).forEach((line) => output.err(`note: ${line}`))),
         TE.map((recordings) => new CommandInput(found, recordings, output)),

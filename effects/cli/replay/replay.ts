@@ -47,7 +47,7 @@ import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
-import { requireFreeHeap } from "./heap_limit.ts";
+import { heapGuard } from "./heap_limit.ts";
 import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
@@ -276,8 +276,9 @@ async function foldFiles(
   const counts = files.map(() => ({ bytes: 0, lines: 0 }));
   const total = (unit: "bytes" | "lines"): number => counts.reduce((sum, count) => sum + count[unit], 0);
   let [checkedLines, latestLine, mergedLines] = [0, 0, 0];
+  const checkMemory = heapGuard();
   const showProgress = (): void => {
-    requireFreeHeap();
+    checkMemory();
     const share = (checkedLines + mergedLines) / (total("lines") || 1) / (mergedLines > 0 ? 2 : 1);
     bar.show(Math.round(total("bytes") * (1 + Math.min(1, share))), total("lines"));
   };

@@ -17,10 +17,12 @@ export class PackedNumbers {
   length = 0;
   /** The values of the block that is not full yet. */
   readonly #open: number[] = [];
-  /** By block: its lowest value, its chunk, and its offset in that chunk times 16 plus its width. */
-  readonly #bases: number[] = [];
+  #blocks = 0;
+  /** By block: its lowest value, the number of its chunk, and its offset in that chunk times 16 plus its width. */
+  #bases: Float64Array = new Float64Array(0);
+  #chunkNumbers: Uint32Array = new Uint32Array(0);
+  #places: Uint32Array = new Uint32Array(0);
   readonly #chunks: DataView[] = [];
-  readonly #places: number[] = [];
   #chunk: DataView = new DataView(new ArrayBuffer(0));
   #usedBytes = 0;
 
@@ -33,12 +35,12 @@ export class PackedNumbers {
   get(index: number): number {
     const block = index >>> BLOCK_BITS;
     const position = index & (BLOCK_VALUES - 1);
-    if (block === this.#bases.length) return this.#open[position];
+    if (block === this.#blocks) return this.#open[position];
     const place = this.#places[block];
     const width = place & 15;
     const base = this.#bases[block];
     if (width === 0) return base;
-    const chunk = this.#chunks[block];
+    const chunk = this.#chunks[this.#chunkNumbers[block]];
     const offset = (place >>> 4) + position * width;
     if (width === 1) return base + chunk.getUint8(offset);
     if (width === 2) return base + chunk.getUint16(offset, true);
@@ -65,9 +67,20 @@ export class PackedNumbers {
       else if (width === 4) chunk.setUint32(offset, values[i] - lowest, true);
       else chunk.setFloat64(offset, values[i], true);
     }
-    this.#bases.push(lowest);
-    this.#chunks.push(chunk);
-    this.#places.push(start * 16 + width);
+    const block = this.#blocks++;
+    if (block === this.#bases.length) this.#growBlocks();
+    this.#bases[block] = lowest;
+    this.#chunkNumbers[block] = this.#chunks.length - 1;
+    this.#places[block] = start * 16 + width;
+  }
+
+  #growBlocks(): void {
+    const capacity = 2 * this.#blocks;
+    const [bases, numbers, places] = [new Float64Array(capacity), new Uint32Array(capacity), new Uint32Array(capacity)];
+    bases.set(this.#bases);
+    numbers.set(this.#chunkNumbers);
+    places.set(this.#places);
+    [this.#bases, this.#chunkNumbers, this.#places] = [bases, numbers, places];
   }
 
   /** Returns an offset in the current chunk. */
@@ -75,6 +88,7 @@ export class PackedNumbers {
     const size = this.#chunk.byteLength;
     if (this.#usedBytes + bytes > size) {
       this.#chunk = new DataView(new ArrayBuffer(Math.max(bytes, Math.min(2 * size, MAX_CHUNK_BYTES))));
+      this.#chunks.push(this.#chunk);
       this.#usedBytes = 0;
     }
     return (this.#usedBytes += bytes) - bytes;

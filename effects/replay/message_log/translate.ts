@@ -51,6 +51,7 @@ interface LogTimes {
 }
 
 const BATCH_SIZE = 256;
+const EVENTS_PER_CHECK = 4_096;
 
 /**
  * Returns the recordings of the nodes in the logs of one cluster. Throws a `RecordingError`. They keep every step in
@@ -68,7 +69,7 @@ export async function translateLogs(
       test,
       onEvent: ({ at, happened, line, node: id }, steps) => {
         const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
-        if (ms % BATCH_SIZE === 0) checkMemory();
+        if (ms % EVENTS_PER_CHECK === 0) checkMemory();
         const parts = nodes.get(id) ?? [];
         nodes.set(id, parts);
         if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));

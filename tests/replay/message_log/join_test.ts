@@ -118,6 +118,13 @@ Deno.test("a stored term alone joins two halves of a cluster, and both of its le
   assertEquals(violations.map(({ rule }) => rule).sort(), ["two-leaders", "two-votes"]);
 });
 
+Deno.test("a concatenation keeps a node's restart without its data in place", () => {
+  const cluster = new Processes().lead(1, "a");
+  cluster.start(2, "n2", emptyNode(2));
+  const { files } = cluster.give(2, { type: "Tick", random: 0.5 });
+  assertEquals(right(checkLog([...files.values()].join(""))).hints.map(({ kind }) => kind), ["host-rule-10"]);
+});
+
 Deno.test("the stored states join the files of a cluster that restarts as a whole", async () => {
   const cluster = new Processes().lead(1, "a");
   for (const id of [1, 2, 3]) cluster.restart(id, `m${id}`);

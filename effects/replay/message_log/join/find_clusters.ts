@@ -202,20 +202,22 @@ function areConsecutive(a: Cluster, b: Cluster): boolean {
 // ---- Order ----
 
 /**
- * The lives of each node, the oldest first. A node's own file has them in order. Other files, and their concatenation,
- * are ordered by what the node had stored, because names and clocks can mislead. If that shows a loss, the host is at
- * fault, and only the clock or the file can tell the order.
+ * The lives of each node, the oldest first. A node's own file has them in order, and so does a concatenation whose dates
+ * agree. Otherwise they are ordered by what the node had stored, because names and clocks can mislead. If that shows a
+ * loss, the host is at fault, and only the clock or the file can tell the order.
  */
 export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
   const files = groupBy(cluster, ({ log }) => log.file);
   return new Map([...livesByNode(cluster)].map(([id, logged]) => {
     const { file } = logged[0].outline.log;
     const isOneFile = logged.every(({ outline }) => outline.log.file === file);
-    if (isOneFile && files.get(file)?.every(({ lives }) => lives.has(id))) return [id, logged];
+    const times = logged.map(endTimeOf);
+    const hasDates = times.every((time) => time >= MIN_UNIX_MS);
+    const isChronological = hasDates && times.every((time, i) => i === 0 || time > times[i - 1]);
+    if (isOneFile && (isChronological || files.get(file)?.every(({ lives }) => lives.has(id)))) return [id, logged];
     const apparent = isOneFile ? logged : logged.toSorted((a, b) => endTimeOf(a) - endTimeOf(b));
     const byState = apparent.toSorted((a, b) => compareStarts(a, b) || Number(a.hasWritten) - Number(b.hasWritten));
-    const isUnknown = !isOneFile && logged.some((life) => endTimeOf(life) < MIN_UNIX_MS);
-    return [id, isUnknown || isUnbroken(byState) ? byState : apparent];
+    return [id, (!isOneFile && !hasDates) || isUnbroken(byState) ? byState : apparent];
   }));
 }
 
