@@ -64,6 +64,7 @@ const REPLAY_LAYERS = [
   "message_log/gaps.ts",
   "message_log/logged_rpc.ts",
   "message_log/log_event.ts",
+  "message_log/message_store.ts",
   "message_log/packed_events.ts",
   "message_log/statements.ts",
   "message_log/native/",

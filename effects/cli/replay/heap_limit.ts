@@ -12,8 +12,8 @@ const MIB = 2 ** 20;
 /** V8's limit includes up to this much for new objects. */
 const MAX_YOUNG_BYTES = 96 * MIB;
 
-/** V8 collects garbage long before this share is used, and gives up soon after it. */
-const MAX_USED_SHARE = 0.8;
+/** With more live objects than this share, the next few thousand lines would exhaust the heap. */
+const MAX_USED_SHARE = 0.95;
 
 /** Garbage is collected once memory has grown by this much, or by the size of the live objects if that is more. */
 const MIN_GROWTH_BYTES = 32 * MIB;
@@ -25,12 +25,12 @@ export function heapGuard(): () => void {
   return () => {
     const { external_memory: external, heap_size_limit: limit } = getHeapStatistics();
     const [old, oldLimit] = [oldBytes(), Math.max(limit - MAX_YOUNG_BYTES, limit / 4)];
-    if (old >= MAX_USED_SHARE * oldLimit) throw tooLarge(Math.round(oldLimit / MIB));
-    if (old + external < threshold) return;
+    if (old + external < threshold && old < MAX_USED_SHARE * oldLimit) return;
     if (collect === undefined) setFlagsFromString("--expose-gc");
     collect ??= runInNewContext("globalThis.gc");
     collect?.();
     const live = oldBytes();
+    if (live >= MAX_USED_SHARE * oldLimit) throw tooLarge(Math.round(oldLimit / MIB));
     threshold = live + getHeapStatistics().external_memory + Math.max(MIN_GROWTH_BYTES, live);
   };
 }

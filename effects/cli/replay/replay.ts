@@ -299,6 +299,8 @@ async function foldFiles(
       }
     },
   }));
+  // Another reducer may read the commands.
+  const maxPayloadBytes = step === undefined ? MAX_PAYLOAD_BYTES : Infinity;
   const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
   const logs = await replayFiles(sources, (lines) => {
     const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
@@ -311,7 +313,7 @@ async function foldFiles(
         for (const step of steps) story.take(step, isExact);
       },
     };
-  }, { step, onProgress, maxPayloadBytes: MAX_PAYLOAD_BYTES });
+  }, { step, onProgress, maxPayloadBytes });
   return logs.map(({ isRecorded, joining, nodes: all, report, story: { groups, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration

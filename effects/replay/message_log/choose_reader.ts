@@ -8,7 +8,7 @@ import { statementOf } from "./statements.ts";
 import { isTraceLine, TestReader } from "./test_output.ts";
 import { isUnreadable, type LogEvent, NodeNames } from "./log_event.ts";
 import { RECORDED_HEADER_START, recordedHeaderStart } from "./native/log_line.ts";
-import { LogReader } from "./native/log_reader.ts";
+import { LogReader, RECORDED_STEP } from "./native/log_reader.ts";
 import type { StatedLogs } from "./native/stated_logs.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */
@@ -84,6 +84,8 @@ type Fact =
   | "embeddedHeader"
   /** A whole line is the header of `recordLog`, and the text before it has neither messages nor tests. */
   | "headerAfterBanner"
+  /** The next line with a message is one of `recordLog` too. */
+  | "stepAfterBanner"
   | "trace"
   | "nodeList"
   | "looseHeader"
@@ -116,7 +118,7 @@ export function* chooseReader(
       return !isDecided(facts);
     },
   };
-  if (facts.seen.has("headerAfterBanner")) return new LogReader(file, { statedLogs, skipsText: true });
+  if (facts.seen.has("stepAfterBanner")) return new LogReader(file, { statedLogs, skipsText: true });
   if (hasOwnHeader(facts) || isValidNative(facts) || isMistypedNative(facts)) {
     return new LogReader(file, { statedLogs });
   }
@@ -140,7 +142,7 @@ function foreignReader(file: string, names: NodeNames, { seen }: Facts): Foreign
 
 function isDecided(facts: Facts): boolean {
   const { seen } = facts;
-  if (hasOwnHeader(facts) || seen.has("headerAfterBanner")) return true;
+  if (hasOwnHeader(facts) || seen.has("stepAfterBanner")) return true;
   // Another implementation may list its nodes too, so only the whole log can tell.
   if (seen.has("lenientHeader") && !seen.has("invalidLenient") && !seen.has("header")) return isMistypedNative(facts);
   // Without a header, the paper's RPCs are another implementation's, unless the whole log is valid as a native one.
@@ -219,6 +221,7 @@ class FactCollector implements Facts {
     if (!this.seen.has("invalidNative")) this.#readAsNative(line);
     if (!this.seen.has("invalidLenient")) this.#readLeniently(line);
     if (this.seen.has("invalidNative")) this.#readLoosely(line, events);
+    this.#note("stepAfterBanner", this.seen.has("headerAfterBanner") && RECORDED_STEP.test(text));
     if (this.#line <= MAX_BANNER_LINES) this.#readAsBanner(text);
   }
 

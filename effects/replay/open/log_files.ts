@@ -49,10 +49,11 @@ export async function messageLogsIn(folder: string, depth = 1): Promise<readonly
   return found;
 }
 
-/** The files of a directory that have a header of `recordLog` near their start, such as rotated ones. */
+/** The JSON Lines files of a directory, rotated or not, that have a header of `recordLog` near their start. */
 export async function recordedLogsIn(folder: string): Promise<readonly string[]> {
   const found: string[] = [];
   for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => [])) {
+    if (!/\.jsonl(?:[.-]\d+)?(?:\.gz)?$/.test(path)) continue;
     let chars = 0;
     for await (const lines of readLogLines(path)) {
       if (lines.some(hasRecordedHeader)) found.push(path);

@@ -131,6 +131,23 @@ Deno.test("the stored states join the files of a cluster that restarts as a whol
   assertEquals(await verdictsOf(cluster.lead(2, "b").files), ["m1, m2, m3, n1, n2, n3: ok"]);
 });
 
+Deno.test("a run that starts from a fixture does not continue another one with other entries", async () => {
+  const [first, fixture] = ["x", "y"].map((command) => {
+    const cluster = new Processes().lead(1);
+    return cluster.give(1, { type: "Propose", ticket: 1, entries: [proposal(new TextEncoder().encode(command))] });
+  });
+  for (const id of [1, 2, 3]) fixture.restart(id, `m${id}`);
+  const later = [...fixture.lead(1).files].filter(([name]) => name.startsWith("m"));
+  assertEquals(await verdictsOf(new Map([...first.files, ...later])), ["m1, m2, m3: ok", "n1, n2, n3: ok"]);
+});
+
+Deno.test("after a banner, a host's own JSON and its echoes of recorded lines are skipped", () => {
+  const [header, ...steps] = new Processes().lead(1).files.get("n1")!.trim().split("\n");
+  const own = ['{"type":"Started"}', '{"node":1,"message":"ready"}', `got ${steps[0]}`, `got ${header}`];
+  const { format, messages, skippedLines } = right(checkLog(["Listening", header, ...own, ...steps]));
+  assertEquals([format, messages, skippedLines], ["raftfold", steps.length, 1 + own.length]);
+});
+
 Deno.test("separate runs stay apart, in their own files or appended to the same ones", async () => {
   const [a, b] = [new Processes("a").lead(1, "x"), new Processes("b").lead(2, "y")];
   assertEquals(await verdictsOf(new Map([...a.files, ...b.files])), ["an1, an2, an3: ok", "bn1, bn2, bn3: ok"]);

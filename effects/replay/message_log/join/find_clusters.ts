@@ -193,10 +193,27 @@ function fitTogether(parts: readonly Cluster[]): boolean {
   return seamsOf(parts).every(([previous, next]) => keepsState(previous, next) && resumes(previous, next));
 }
 
+/**
+ * Whether one cluster continues the other, although no message ties them. A run that starts from a fixture may resemble
+ * a restart, so nothing that was written may be missing or different. A log of several nodes is complete by itself.
+ */
 function areConsecutive(a: Cluster, b: Cluster): boolean {
+  if ([...a, ...b].some(({ lives }) => lives.size > 1)) return false;
   const seams = seamsOf([a, b]);
-  return seams.every(([previous, next]) => keepsState(previous, next)) &&
+  const keepsLog = (previous: Life, next: Life): boolean => {
+    const { stable } = previous.end;
+    return next.start.log.lastIndex >= stable && haveSameEntry(previous, next, stable) !== false;
+  };
+  return seams.every(([previous, next]) => keepsState(previous, next) && keepsLog(previous, next)) &&
+    seams.every(([previous]) => seams.every(([, next]) => !haveOtherData(previous, next))) &&
     seams.some(([previous, next]) => resumes(previous, next));
+}
+
+/** Whether two lives, of any nodes, have entries with the same index and term that differ. */
+function haveOtherData(previous: Life, next: Life): boolean {
+  const [a, b] = [previous.end.log, next.start.log];
+  const index = Math.min(a.lastIndex, b.lastIndex);
+  return haveSameEntry(previous, next, index) === false && a.termAt(index) === b.termAt(index);
 }
 
 // ---- Order ----

@@ -35,8 +35,12 @@ import { isObject, previewJson, UNKNOWN_FIELD } from "../../recording/json_struc
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
 
-/** A line that holds a message, a state or the header of `recordLog`. A damaged one must be refused, not skipped. */
-const RECORDED_LINE = /\{"node":\d+,"(?:at|message|state|type)":|^\{"type":"[A-Z]|\{"version":"1\.\d+","nodes":/;
+/** The start of a step or a state, exactly as `recordLog` writes it. */
+export const RECORDED_STEP: RegExp = /^\{"node":\d+,(?:"at":[\d.e+-]+,)?"(?:message":\{"type":"|state":\{)/;
+
+/** Its header, which may follow half a line. */
+// deno-lint-ignore no-control-regex
+const RECORDED_HEADER = /^(?:[{\0].*?)?\{"version":"1\.\d+","nodes":\[/;
 
 /** The limit of a `Date`. */
 const MAX_TIME_MS = 8.64e15;
@@ -130,7 +134,7 @@ export class LogReader implements EventReader {
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
     this.hasStatements ||= happened !== undefined;
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
-    if (this.skipsText && !RECORDED_LINE.test(text)) {
+    if (this.skipsText && !RECORDED_STEP.test(text) && !RECORDED_HEADER.test(text)) {
       if (text.trim() !== "") this.skippedLines++;
       return [];
     }
