@@ -12,8 +12,8 @@ const MIB = 2 ** 20;
 /** V8's limit includes up to this much for new objects. */
 const MAX_YOUNG_BYTES = 96 * MIB;
 
-/** With more live objects than this share, the next few thousand lines would exhaust the heap. */
-const MAX_USED_SHARE = 0.95;
+/** Once live objects pass 80% of the heap, V8 gives up after a few more collections. */
+const MAX_USED_SHARE = 0.85;
 
 /** Garbage is collected once memory has grown by this much, or by the size of the live objects if that is more. */
 const MIN_GROWTH_BYTES = 32 * MIB;

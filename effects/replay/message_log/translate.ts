@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { PackedNumbers } from "../common/packed_numbers.ts";
 import type { OrderedPlace, PlacedRecord } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
@@ -37,15 +38,34 @@ interface RunPart {
   readonly inputs: Input[];
 }
 
-interface EventPosition {
-  readonly line: number;
-  readonly at: number | null;
+/** The line and the time of each event, outside the heap. An event without a time has that of the previous one. */
+class Moments {
+  firstTime: number | null = null;
+  readonly #lines = new PackedNumbers();
+  /** NaN before the first timestamp. */
+  readonly #times = new PackedNumbers();
+  #latest = NaN;
+
+  /** Returns the index of the event. */
+  add(line: number, at: number | null): number {
+    this.firstTime ??= at;
+    this.#times.push(this.#latest = at ?? this.#latest);
+    this.#lines.push(line);
+    return this.#lines.length - 1;
+  }
+
+  lineOf(index: number): number {
+    return this.#lines.get(index);
+  }
+
+  timeOf(index: number): number {
+    const time = this.#times.get(index);
+    return Number.isNaN(time) ? this.firstTime ?? 0 : time;
+  }
 }
 
 interface LogTimes {
-  readonly moments: readonly EventPosition[];
-  /** The time of the events before the first timestamp. */
-  readonly firstTime: number;
+  readonly moments: Moments;
   /** Whether the times come from the clocks of several processes. */
   readonly needsAlignment: boolean;
 }
@@ -62,13 +82,13 @@ export async function translateLogs(
   test?: string,
   checkMemory: () => void = () => {},
 ): Promise<readonly LoggedNode[]> {
-  const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: EventPosition[] }[] = [];
+  const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: Moments }[] = [];
   const logs = await replayLogs(sources, () => {
-    const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: [] }) - 1];
+    const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: new Moments() }) - 1];
     return {
       test,
       onEvent: ({ at, happened, line, node: id }, steps) => {
-        const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
+        const ms = moments.add(line, at);
         if (ms % EVENTS_PER_CHECK === 0) checkMemory();
         const parts = nodes.get(id) ?? [];
         nodes.set(id, parts);
@@ -79,7 +99,7 @@ export async function translateLogs(
   }, { onProgress: checkMemory });
   return logs.flatMap(({ joining, report, story }, i) => {
     const [{ moments, nodes }, { file }] = [collected[i], report];
-    const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
+    const { firstTime } = moments;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
     // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
     const listed = active.length === 0 && report.isIllustration ? [...nodes] : active;
@@ -94,7 +114,7 @@ export async function translateLogs(
       return { file: place.file, at: place.line, unit: "line" };
     };
     const sequenced = !story.isJoined || firstTime === null;
-    const times = { moments, firstTime: firstTime ?? 0, needsAlignment: !sequenced };
+    const times = { moments, needsAlignment: !sequenced };
     return listed.map(([id, parts]): LoggedNode => ({
       name: nodes.size === 1 ? file : `${file}/node-${id}`,
       sequenced,
@@ -120,12 +140,12 @@ function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: bool
 function* recordsWithPositions(
   placeOf: (line: number) => OrderedPlace,
   parts: readonly RunPart[],
-  { firstTime, moments, needsAlignment }: LogTimes,
+  { moments, needsAlignment }: LogTimes,
 ): Generator<PlacedRecord> {
   // Clocks are aligned run by run, so each run needs a start time, and steps that are timed from that start.
   const starts = new Map<number, number>();
   for (const { inputs, run } of needsAlignment ? parts : []) {
-    if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments[inputs[0].ms].at ?? firstTime));
+    if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments.timeOf(inputs[0].ms)));
   }
   const dateOf = (run: number) => O.map((ms: number) => new Date(ms).toISOString())(O.fromNullable(starts.get(run)));
   const runs = parts.map(({ before, inputs, node, run }): Run => ({
@@ -139,11 +159,11 @@ function* recordsWithPositions(
     if (record.type === "Segment" || record.type === "Gap") line = parts[part++].line;
     if (record.type !== "Steps") yield { record, place: placeOf(line) };
     else {
-      const moment = moments[record.ms];
-      line = moment.line;
-      const place: OrderedPlace = { ...placeOf(line), order: record.ms };
+      line = moments.lineOf(record.ms);
+      const { at, file } = placeOf(line);
+      const place: OrderedPlace = { file, at, unit: "line", order: record.ms };
       yield {
-        record: { ...record, ms: (moment.at ?? firstTime) - (starts.get(parts[part - 1].run) ?? 0) },
+        record: { ...record, ms: moments.timeOf(record.ms) - (starts.get(parts[part - 1].run) ?? 0) },
         place,
       };
     }

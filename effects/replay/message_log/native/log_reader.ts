@@ -39,7 +39,6 @@ const MAX_TICKS = 10_000;
 export const RECORDED_STEP: RegExp = /^\{"node":\d+,(?:"at":[\d.e+-]+,)?"(?:message":\{"type":"|state":\{)/;
 
 /** Its header, which may follow half a line. */
-// deno-lint-ignore no-control-regex
 const RECORDED_HEADER = /^(?:[{\0].*?)?\{"version":"1\.\d+","nodes":\[/;
 
 /** The limit of a `Date`. */
