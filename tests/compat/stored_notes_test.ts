@@ -1,5 +1,6 @@
 /** The file `holder.note` still keeps workers of a8840fe6 and of this release from running one job twice. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
 import { systemClock, wait } from "../../effects/runtime/clock/clock.ts";
 import { silentLogger, SimulatedClock, startJob } from "../../mod.ts";
@@ -22,8 +23,8 @@ interface StoredNotes {
 /** Longer than a note lasts without a renewal. */
 const RENEWAL_SECONDS = 40;
 
-// Only holders on Linux write a note.
-if (process.platform === "linux") {
+// Only holders on Linux write a note. Deno reads `/proc` only with all permissions, which `.ci/run` grants this file.
+if (O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/ns/pid")))) {
   longTest(
     "a worker waits for a holder of a8840fe6 that shares no lock with it, and for no other",
     () =>
