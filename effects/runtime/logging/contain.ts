@@ -1,5 +1,6 @@
 // Contains the exceptions of code that only serves an alarm or a diagnosis. Such code must never end a node or a job,
 // whether it is ours or a program's, so its failure is logged and the caller continues.
+import { isInstance } from "../realm.ts";
 import { errorFields } from "./error_fields.ts";
 import type { Logger } from "./logger.ts";
 import { errorLogger } from "./writers.ts";
@@ -24,7 +25,7 @@ function catching<Args extends unknown[], Result>(
   return (...args) => {
     try {
       const result = work(...args);
-      if (result instanceof Promise) result.catch((error) => report(error, args));
+      if (isInstance(result, Promise)) result.catch((error) => report(error, args));
       return result;
     } catch (error) {
       report(error, args);
