@@ -176,7 +176,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
     if (starts > 1) journal.add({ type: "Started", start: starts, crashes }, downMs);
     for (const notice of [...machine.durability?.notices ?? [], ...storage.found.corruption ?? []]) {
-      const what = `it found corrupt data at startup. ${notice.replace(/\.$/, "")}`;
+      const what = `it could not use all of its stored data at startup. ${notice.replace(/\.$/, "")}`;
       journal.add({ type: "Alert", peer: identity.id, what });
     }
     const [events, signal] = [new Events(), this.#stopping.signal];

@@ -92,7 +92,7 @@ export class Integrity {
     const { lost } = node.election;
     if (O.isNone(lost)) return;
     const what =
-      `it lost log entries up to index ${lost.value.index} to corruption and waits for a member that has them`;
+      `it lost log entries up to index ${lost.value.index} in a repair of its data, and waits for a member that has them`;
     const advice = 'Start every member. If none has them, read "When repair is impossible" in ' +
       "docs/guides/integrity.md before you restore a backup: the data may still be in this directory";
     this.#alert("logLost", node.id, `${what}. ${advice}`);
