@@ -9,7 +9,7 @@ import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts"
 import { commitOf, inspectDisk } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "../nemesis/faulty_world.ts";
 
-const CHANGE_SURVIVES = "A confirmed change survives the leader";
+export const CHANGE_SURVIVES = "A confirmed change survives the leader";
 
 type CheckedWorld = Pick<FaultyWorld, "clock" | "fail" | "hosts" | "leader" | "tell">;
 
