@@ -43,7 +43,12 @@ longTest("processes of the example host survive kills and a torn write, and new 
     start(id, "--new");
     await ask(1, `/members/${id}`, { method: "PUT" });
     await write(id, `joined=${id}`);
-    await waitFor(`node ${id} to catch up`, () => stored(id).includes(`joined=${id}`));
+    // If the leader takes its snapshot for the new node after that write, the pair arrives inside the snapshot.
+    const inSnapshot = JSON.stringify(JSON.stringify(["joined", `${id}`])).slice(1, -1);
+    await waitFor(
+      `node ${id} to catch up`,
+      () => [`joined=${id}`, inSnapshot].some((form) => stored(id).includes(form)),
+    );
   };
 
   for (const id of [1, 2, 3]) start(id, "--new");
