@@ -1,6 +1,7 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
+import type { HandlerFacts } from "../../replay/message_log/hints/hint_facts.ts";
 import type { Hint } from "../../replay/message_log/log_event.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
@@ -25,7 +26,7 @@ const ROOT_HINTS: readonly string[] = [
   "entries-duplicated",
   "entries-truncated",
   "wrong-ack",
-];
+] satisfies readonly HandlerFacts["kind"][];
 
 /** The causes in the adapter, for a run whose messages show nothing. */
 const ADAPTER_CAUSES: readonly Cause<ObservedRun>[] = [
