@@ -153,14 +153,12 @@ function explainError(cluster: Cluster, findings: Findings | null): Explanation 
     const run = new ObservedRun(cluster);
     const suspected = mistakeOfError(run, thrown.node, thrown.error, textOf(thrown.error));
     const { diagnosis, hint } = reasonForHost(run, suspected);
-    const cause = diagnosis.causes.length === 0 ? [] : [`Usual cause: ${describeDiagnosis(diagnosis)}`];
+    const cause = diagnosis.causes.length === 0 ? [] : [describeUsualCause(diagnosis)];
     const lines = [...describeError(cluster), ...linesOfHint(hint, findings, cluster), ...cause];
     return { lines, causeIds: causeIds(diagnosis) };
   }
   const diagnosis = diagnoseThrown(cluster);
-  const causes = diagnosis.causes.length === 0
-    ? linesOf(findings, cluster)
-    : [`Usual cause: ${describeDiagnosis(diagnosis)}`];
+  const causes = diagnosis.causes.length === 0 ? linesOf(findings, cluster) : [describeUsualCause(diagnosis)];
   return { lines: [...describeError(cluster), ...causes], causeIds: causeIds(diagnosis) };
 }
 
@@ -169,7 +167,7 @@ function explainChurn(cluster: Cluster, churn: Churn, findings: Findings | null)
   const lines = [
     describeChurn(churn),
     ...linesOfHint(hint, findings, cluster),
-    `Usual cause: ${describeDiagnosis(diagnosis)}`,
+    describeUsualCause(diagnosis),
   ];
   return { lines, causeIds: causeIds(diagnosis) };
 }
@@ -186,6 +184,10 @@ function explainStall({ cluster, followsTrials }: Run, stall: Stall, findings: F
     ...hasApplied ? [] : refusals,
   ];
   return { lines, causeIds: causeIds(diagnosis) };
+}
+
+function describeUsualCause(diagnosis: Diagnosis): string {
+  return `Usual cause: ${describeDiagnosis(diagnosis)}`;
 }
 
 function linesOf(findings: Findings | null, cluster: Cluster): readonly string[] {
