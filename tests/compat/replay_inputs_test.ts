@@ -2,6 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId } from "../../core/mod.ts";
 import { checkLog, type LogReport, recordLog } from "../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../effects/replay/message_log/read_log.ts";
 import { findAll } from "../../effects/replay/open/find_recordings.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
@@ -76,4 +77,53 @@ Deno.test("another Raft's log may list its nodes and have events named like the 
 Deno.test("another Raft's log may have a field named disk", () => {
   assertEquals(check([{ network: "lossy", disk: "instant" }, ...RPCS]).format, "figure-2");
   assertEquals(check(RPCS.map((rpc) => ({ ...rpc, disk: "logged" }))).format, "figure-2");
+});
+
+/** The format and the broken rules of each run in these files. */
+async function verdictsOn(files: readonly (readonly object[])[]) {
+  const sources = files.map((lines, i) => ({
+    name: `n${i + 1}.log`,
+    open: () => [lines.map((line) => JSON.stringify(line))],
+  }));
+  return (await replayLogs(sources)).map(({ report }) => [report.format, ...report.violations.map(({ rule }) => rule)]);
+}
+
+// These RPCs are also valid in a native log.
+const request = (from: number, to: number) => (
+  { type: "RequestVote", from, to, term: 1, candidateId: from, lastLogIndex: 0, lastLogTerm: 0 }
+);
+const vote = (from: number, to: number) => ({ type: "RequestVoteResponse", from, to, term: 1, voteGranted: true });
+
+Deno.test("the files of another Raft's nodes are one run, whichever of them begin with a list of nodes", async () => {
+  const doubleVote = [[vote(2, 1)], [request(1, 2), request(3, 2)], [vote(2, 3)]];
+  const runs = [
+    { files: doubleVote, rules: ["two-votes"] },
+    { files: [...doubleVote, []], rules: ["two-votes"] },
+    { files: [[vote(2, 1)], [request(1, 2)], []], rules: [] },
+    { files: [[], [request(1, 2)], []], rules: [] },
+  ];
+  const openings = [
+    (nodes: number[]) => [{ event: "start", nodes }],
+    (nodes: number[]) => [{ seed: 7, nodes: nodes.map(String) }],
+    (nodes: number[], node: number) => [{ event: "start", nodes }, { pid: 40 + node, node, type: "tick" }],
+  ];
+  for (const { files, rules } of runs) {
+    const nodes = files.map((_, i) => i + 1);
+    for (const opening of openings) {
+      for (let subset = 0; subset < 2 ** files.length; subset++) {
+        const edited = files.map((
+          lines,
+          i,
+        ) => [...subset & (1 << i) ? opening(nodes, i + 1) : [{ event: "start" }], ...lines]);
+        assertEquals(await verdictsOn(edited), [["figure-2", ...rules]], JSON.stringify(edited));
+      }
+    }
+  }
+});
+
+Deno.test("a native log with a remark in its header has the same verdict beside another log", async () => {
+  const campaigns = [1, 2].map((node) => ({ node, message: { type: "Campaign" } }));
+  const log = [{ remark: "second try", nodes: [1, 2, 3] }, ...campaigns, request(1, 2), vote(2, 1)];
+  const verdict = ["raftfold", "contradicts-reducer"];
+  assertEquals(await verdictsOn([log, log]), [verdict, verdict]);
 });

@@ -103,13 +103,16 @@ interface Facts {
 /**
  * The first message decides the format. A log that is meant to be native stays native even if it is invalid, because the
  * other readers would skip the lines that they do not know and report a clean run.
+ *
+ * With `isStrict`, it is not enough for a native log to be valid once remarks and quoted ids are allowed.
  */
 export function* chooseReader(
   file: string,
   names: NodeNames,
   statedLogs: StatedLogs,
+  isStrict: boolean,
 ): Generator<Pass, LogReader | ForeignReader> {
-  const facts = new FactCollector(file);
+  const facts = new FactCollector(file, isStrict);
   yield {
     isStrict: false,
     take: (text) => {
@@ -202,10 +205,10 @@ class FactCollector implements Facts {
   readonly #banner = new TestReader(new ForeignReader(), new NodeNames());
   #line = 0;
 
-  constructor(file: string) {
+  constructor(file: string, isStrict: boolean) {
     // What people may type in a native log, such as an extra field, is also usual in the log of another implementation.
     this.#native = new LogReader(file, { isStrict: true });
-    this.#lenient = new LogReader(file);
+    this.#lenient = new LogReader(file, { isStrict });
   }
 
   take(text: string): void {

@@ -169,27 +169,11 @@ function* passesOver(
   hooksFor: HooksFor,
   { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
 ): Generator<FilePass, readonly ReplayedLog[]> {
-  const names = new NodeNames();
-  const statedLogs = new StatedLogs();
-  const files: ParsedFile[] = [];
-  const empty: { readonly name: string; readonly error: NoMessages }[] = [];
-  for (const [index, name] of fileNames.entries()) {
-    try {
-      files.push(yield* parseFile(name, index, names, statedLogs, maxPayloadBytes));
-    } catch (error) {
-      if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
-      empty.push({ name, error });
-    }
-  }
-  reviewStatements(files, names);
+  const { empty, files, names } = yield* parseTogether(fileNames, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
   const others = files.filter((file) => joined.length === 0 || !isRecorded(file));
   const runs = others.length === 0 ? [] : runsOf(others);
-  // Among the logs of a cluster's nodes, that of a node that received nothing has no messages.
-  const isPartOfCluster = (): boolean =>
-    runs.some((run) => run.length > 1 || writersOf(run[0].events).size === 1) &&
-    files.every(({ reader }) => !(reader instanceof LogReader));
-  if (empty.length > 0 && !isPartOfCluster()) throw empty[0].error;
+  if (empty.length > 0 && !allowsEmptyFiles(files, runs)) throw empty[0].error;
   const notes = empty.map(({ name }) => `${name} has no Raft messages.`);
   // A process may be killed before it logs its first step.
   for (const file of files) {
@@ -226,6 +210,10 @@ function orderOf({ files }: FileSet): number {
   return files.length > 1 ? -1 : files[0].index;
 }
 
+function isNative({ reader }: ParsedFile): boolean {
+  return reader instanceof LogReader;
+}
+
 function isRecorded({ reader }: ParsedFile): boolean {
   return reader instanceof LogReader && reader.isRecorded;
 }
@@ -243,14 +231,66 @@ function joinRecorded(files: readonly ParsedFile[], hooks: JoinHooks): readonly 
   }));
 }
 
+interface EmptyFile {
+  readonly name: string;
+  readonly error: NoMessages;
+}
+
+interface ParsedFiles {
+  readonly files: readonly ParsedFile[];
+  readonly empty: readonly EmptyFile[];
+  readonly names: NodeNames;
+}
+
+/**
+ * A line in which another implementation lists its nodes looks like a native header with a remark, so one file alone does
+ * not show its format. Such files count as another implementation's if they then form the logs of one cluster. As native
+ * logs they would be checked separately, which would hide every violation that involves two of them.
+ */
+function* parseTogether(fileNames: readonly string[], maxPayloadBytes?: number): Generator<FilePass, ParsedFiles> {
+  const lenient = yield* parseFiles(fileNames, false, maxPayloadBytes);
+  if (fileNames.length === 1 || !lenient.files.some(isNative) || lenient.files.some(isRecorded)) return lenient;
+  const strict = yield* parseFiles(fileNames, true, maxPayloadBytes);
+  const runs = runsOf(strict.files);
+  const isCluster = strict.empty.length > 0 ? allowsEmptyFiles(strict.files, runs) : runs.some((run) => run.length > 1);
+  return isCluster ? strict : lenient;
+}
+
+/** Among the logs of a cluster's nodes, that of a node that received nothing has no messages. */
+function allowsEmptyFiles(files: readonly ParsedFile[], runs: readonly (readonly ParsedFile[])[]): boolean {
+  return runs.some((run) => run.length > 1 || writersOf(run[0].events).size === 1) && !files.some(isNative);
+}
+
+function* parseFiles(
+  fileNames: readonly string[],
+  isStrict: boolean,
+  maxPayloadBytes?: number,
+): Generator<FilePass, ParsedFiles> {
+  const names = new NodeNames();
+  const statedLogs = new StatedLogs();
+  const files: ParsedFile[] = [];
+  const empty: EmptyFile[] = [];
+  for (const [index, name] of fileNames.entries()) {
+    try {
+      files.push(yield* parseFile(name, index, names, statedLogs, isStrict, maxPayloadBytes));
+    } catch (error) {
+      if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
+      empty.push({ name, error });
+    }
+  }
+  reviewStatements(files, names);
+  return { files, empty, names };
+}
+
 function* parseFile(
   name: string,
   index: number,
   names: NodeNames,
   statedLogs: StatedLogs,
+  isStrict: boolean,
   maxPayloadBytes?: number,
 ): Generator<FilePass, ParsedFile> {
-  const choice = chooseReader(name, names, statedLogs);
+  const choice = chooseReader(name, names, statedLogs, isStrict);
   let next = choice.next();
   for (; !next.done; next = choice.next()) {
     yield { file: index, decoding: next.value.isStrict ? STRICT : LENIENT, take: next.value.take };
