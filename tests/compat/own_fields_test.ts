@@ -2,6 +2,8 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { kvStateMachine, type KvStore, memoryStore } from "../../effects/kv/mod.ts";
+import { checkMessage, type Evidence, initialEvidence } from "../../effects/replay/message_log/mod.ts";
+import type { TimelineSource } from "../../effects/replay/mod.ts";
 import { explore } from "../../effects/testing/explore/mod.ts";
 import { type ReleaseOptions, simulate } from "../../effects/testing/sim/mod.ts";
 import * as raft from "../../mod.ts";
@@ -69,6 +71,18 @@ const MEMBERS = {
     "keepsCollections",
     "clock",
   ]],
+  TimelineSource: [["name", "sequenced", "timed", "sharesId", "report", "story", "records"], []],
+  Evidence: [[
+    "assumptions",
+    "trustsAppends",
+    "checksSnapshots",
+    "votersFor",
+    "line",
+    "terms",
+    "nodes",
+    "links",
+    "snapshots",
+  ], []],
 } as const;
 
 type Name = keyof typeof MEMBERS;
@@ -91,6 +105,8 @@ interface Interfaces {
   Recorder: raft.Recorder;
   NodeTracer: raft.NodeTracer;
   KvStore: KvStore;
+  TimelineSource: TimelineSource;
+  Evidence: Evidence;
 }
 
 type Unlisted = {
@@ -209,6 +225,15 @@ Deno.test("a program's own field `disconnects` does not change what `explore` vi
   const own = { ...bounds, disconnects: 1 };
   assertEquals((await explore(own)).states, (await explore(bounds)).states);
 });
+
+Deno.test("`checkMessage` keeps a program's own field `recent`", () => {
+  const own = { ...initialEvidence(), recent: 5 };
+  const [after] = checkMessage(own, { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true });
+  assertEquals(Reflect.get(after, "recent"), 5);
+});
+
+/** The options of a local job are assignable to a record, such as the fields of a log line. */
+export const asRecord = (options: Extract<raft.StartJobOptions, { local: string }>): Record<string, unknown> => options;
 
 // A complete set of the released options must still compile.
 ({ faults: 6, seeds: 3 }) satisfies Required<ReleaseOptions>;

@@ -24,12 +24,12 @@ import {
   MAX_FOLDED_LINES,
   type NotableEvent,
 } from "../../replay/message_log/log_summary.ts";
+import type { Joining } from "../../replay/message_log/check_log.ts";
 import { type LogSource, MAX_PAYLOAD_BYTES, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
 import {
   describeJoining,
   describeReport,
   describeSkippedRules,
-  type Joining,
   type LogReport,
 } from "../../replay/message_log/report.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
@@ -314,7 +314,7 @@ async function foldFiles(
       },
     };
   }, { step, onProgress, maxPayloadBytes });
-  return logs.map(({ isRecorded, joining, nodes: all, report, story: { groups, names } }, i) => {
+  return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration
       ? new Set(

@@ -82,6 +82,20 @@ export interface CheckedGroup extends LogGroup {
 export interface LogStory extends LogLines {
   readonly groups: readonly CheckedGroup[];
   readonly names: NodeNames;
+  readonly joining: Joining;
+}
+
+/**
+ * How the files of a report relate to the others that were read with them.
+ *
+ * @ignore
+ */
+export interface Joining {
+  readonly files: readonly string[];
+  /** Whether they are several logs of `recordLog`, checked as one run. */
+  readonly isJoined: boolean;
+  /** Whether they lack the log of a voter, or the start of the cluster. */
+  readonly isIncomplete: boolean;
 }
 
 /**

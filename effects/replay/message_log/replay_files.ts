@@ -28,7 +28,7 @@ import {
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { citedLines, collectFindings, type Findings } from "./findings.ts";
-import { type Joining, type LogReport, reportOf } from "./report.ts";
+import { type LogReport, reportOf } from "./report.ts";
 import { type FilledSection, fillSections } from "./sections.ts";
 
 /** A pass over the file with this index. */
@@ -62,7 +62,6 @@ export interface ReplayedLog {
   readonly findings: Findings;
   readonly report: LogReport;
   readonly story: LogStory;
-  readonly joining: Joining;
   /** Whether the log is a native one that a program wrote. */
   readonly isRecorded: boolean;
   /** Whether applied commands were ignored, because their index seems to come before their node. */
@@ -174,7 +173,8 @@ export function* replayFiles(
   };
   const checked = checkEvents(log, hooks);
   if (checked.groups.length === 0 && native !== null) throw noMessagesError(log.name);
-  const story = { groups: checked.groups, names, ...lines };
+  const joining = { files: files.map(({ name }) => name), isJoined: hasSeveral && merged !== null, isIncomplete };
+  const story = { groups: checked.groups, names, joining, ...lines };
   const readingNotes = files.flatMap(({ name, output, reader }) => {
     const describe = (line: number): string => describePlace(name, line);
     return [
@@ -201,12 +201,10 @@ export function* replayFiles(
   const excerpts = yield* readExcerpts(citedLines(findings), placeOf);
   const report = reportOf(findings, (line) => excerpts.get(line));
   const hasSwappedStatements = files.some(({ output }) => output.statements.isSwapped);
-  const joining = { files: files.map(({ name }) => name), isJoined: hasSeveral && merged !== null, isIncomplete };
   return {
     findings,
     report,
     story,
-    joining,
     hasSwappedStatements,
     isRecorded: native?.isRecorded ?? false,
     nodes: checked.nodes,

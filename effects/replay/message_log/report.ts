@@ -8,7 +8,7 @@ import { many } from "../common/describe.ts";
 import { withProof } from "../checks/safety/violation.ts";
 import { describeDiagnosis } from "../checks/diagnosis.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
-import { hasFailed } from "./check_log.ts";
+import { hasFailed, type Joining } from "./check_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "./test_output.ts";
@@ -78,15 +78,6 @@ export interface LogReport {
   }[];
   /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
-}
-
-/** How the files of a report relate to the others that were read with them. */
-export interface Joining {
-  readonly files: readonly string[];
-  /** Whether they are several logs of `recordLog`, checked as one run. */
-  readonly isJoined: boolean;
-  /** Whether they lack the log of a voter, or the start of the cluster. */
-  readonly isIncomplete: boolean;
 }
 
 const MAX_EXCERPT_CHARS = 320;

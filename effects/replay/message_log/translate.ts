@@ -10,7 +10,7 @@ import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
 import { type LogSource, replayLogs } from "./read_log.ts";
-import type { Joining, LogReport } from "./report.ts";
+import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
 export interface LoggedNode {
@@ -23,7 +23,6 @@ export interface LoggedNode {
   /** The result of checking the whole log. */
   readonly report: LogReport;
   readonly story: LogStory;
-  readonly joining: Joining;
   records(): Iterable<readonly PlacedRecord[]>;
 }
 
@@ -97,7 +96,7 @@ export async function translateLogs(
       },
     };
   }, { onProgress: checkMemory });
-  return logs.flatMap(({ joining, report, story }, i) => {
+  return logs.flatMap(({ report, story }, i) => {
     const [{ moments, nodes }, { file }] = [collected[i], report];
     const { firstTime } = moments;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
@@ -121,7 +120,6 @@ export async function translateLogs(
       timed: firstTime !== null,
       report,
       story,
-      joining,
       records: () => batches(recordsWithPositions(placeOf, parts, times), checkMemory),
     }));
   });

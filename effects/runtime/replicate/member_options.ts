@@ -70,13 +70,14 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
 
 // A type of its own, because a new field would break values of the type `Required<MemberOptions>`.
 // It joins each form of the options by intersection. A union with and without it could not be extended by an interface.
+// It is not an interface, because the options of a local job would then not be assignable to a `Record`.
 // A new option of a job needs only a field here and in `JobOptions`, and a row in `option_table.ts`.
 /**
  * The options of the job in `startJob`, `runOnLeader` and `replicate`, as a program passes them.
  *
  * @internal
  */
-export interface GivenJobOptions {
+export type GivenJobOptions = {
   /**
    * How long `close` waits for an aborted run to return, in milliseconds. Meanwhile this process keeps the job, and the
    * run can save its progress. Your process manager must wait longer before it kills the process. Default: 5,000.
@@ -85,7 +86,7 @@ export interface GivenJobOptions {
    */
   // deno-lint-ignore no-explicit-any
   readonly jobGraceMs?: any;
-}
+};
 
 /** The same options after decoding. */
 export interface JobOptions {

@@ -5,7 +5,7 @@
 // responses, whose meaning varies between implementations.
 import * as O from "fp-ts/lib/Option.js";
 import { isConfChange } from "../../../../core/entry.ts";
-import type { Append, Heartbeat, Message } from "../../../../core/message.ts";
+import type { Append, Heartbeat, Message, PeerMessage } from "../../../../core/message.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { diagnoseViolation } from "../causes/diagnose_violation.ts";
 import { History } from "../causes/history.ts";
@@ -35,6 +35,14 @@ import { violation, withProof } from "./violation.ts";
 /** A cause shows shortly before its effect, and each call copies these messages. */
 const MAX_RECENT_MESSAGES = 128;
 
+/** A symbol cannot collide with a field that a program has added to its evidence. */
+const RECENT: unique symbol = Symbol("raftfold.recent");
+
+interface EvidenceWithRecent extends Evidence {
+  /** The latest messages. They help to find the cause of a violation, but prove none. */
+  readonly [RECENT]?: readonly { readonly message: PeerMessage; readonly line: number }[];
+}
+
 /**
  * Checks one delivered message against the earlier ones, without modifying `evidence`. `line` labels the message in
  * violations, and defaults to the previous line plus 1.
@@ -56,9 +64,10 @@ export function checkMessage(
 ): readonly [Evidence, readonly SafetyViolation[]] {
   // Messages do not show when each node switches to a new configuration, so majorities are unknown from here on.
   const assumptions = changesMembership(message) ? { ...evidence.assumptions, voters: [] } : evidence.assumptions;
-  const earlier = evidence.recent ?? [];
+  const { [RECENT]: earlier = [] }: EvidenceWithRecent = evidence;
   const recent = isFromPeer(message) ? earlier.slice(1 - MAX_RECENT_MESSAGES).concat({ message, line }) : earlier;
-  const [after, violations] = checkWithVoters({ ...evidence, assumptions, line, recent }, message);
+  const current: EvidenceWithRecent = { ...evidence, assumptions, line, [RECENT]: recent };
+  const [after, violations] = checkWithVoters(current, message);
   if (violations.length === 0) return [after, []];
   const history = new History(recent.map((one, at) => ({ ...one, at })), [], {
     hasAllDeliveries: assumptions.complete && recent.length < MAX_RECENT_MESSAGES,

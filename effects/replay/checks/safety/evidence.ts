@@ -1,7 +1,6 @@
 // The state of the safety checker: what the messages so far prove about each term, node and link.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { type EntryTable, NO_ENTRY_FACTS } from "./entry_table.ts";
@@ -44,14 +43,6 @@ export interface Evidence {
   readonly links: IntMap<IntMap<LinkFacts>>;
   /** By node: the index up to which it may hold entries without a logged append, as after a snapshot. */
   readonly snapshots: IntMap<number>;
-  /** The latest messages, which `checkMessage` keeps to find the cause of a violation. They prove none. */
-  readonly recent?: readonly RecentMessage[];
-}
-
-/** @ignore */
-export interface RecentMessage {
-  readonly message: PeerMessage;
-  readonly line: number;
 }
 
 /**
