@@ -1,5 +1,6 @@
 // A membership change that has succeeded survives the loss of the leader, and waiting for that never fails the change.
 import { assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
 import { right } from "../../../support/either.ts";
 import { type Cluster, type CounterNode, withCluster } from "../cluster.ts";
 
@@ -38,6 +39,22 @@ for (const [name, choose] of Object.entries(CALLS)) {
       right(await cluster.waitFor(removal));
       assertLess(cluster.clock.now() - startedAt, 1_000);
       assertEquals(survivors.length, 2);
+      right(await cluster.waitFor((await cluster.leader(survivors)).propose(1)));
+    }));
+}
+
+for (const asked of ["leader", "follower"] as const) {
+  Deno.test(`two of three voters serve just after the ${asked} has made the leader a learner`, () =>
+    withCluster(4, {}, async (cluster) => {
+      const { followers, leader } = await settled(cluster);
+      const { address } = leader.status().members.find(({ id }) => id === leader.id)!;
+      const learners = new Map([[leader.id, O.toUndefined(address)!]]);
+      let survivors: number[] = [];
+      const demotion = (asked === "leader" ? leader : followers[0]).changeMembers({ learners }).finally(() => {
+        survivors = followers.filter((node) => node.status().role !== "leader").map(({ id }) => id).slice(0, 2);
+        cluster.network.partition([survivors]);
+      });
+      assertEquals(right(await cluster.waitFor(demotion)).learners, [leader.id]);
       right(await cluster.waitFor((await cluster.leader(survivors)).propose(1)));
     }));
 }
