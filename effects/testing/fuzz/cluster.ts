@@ -28,6 +28,8 @@ export interface RunSettings {
   readonly snapshots?: boolean;
   /** The types of event that the run must not use. */
   readonly omitted?: ReadonlySet<string>;
+  /** Whether the size is even although the user did not ask for that. */
+  readonly hasUnrequestedEvenSize?: boolean;
 }
 
 /** One life of a node, from a start to its crash. */

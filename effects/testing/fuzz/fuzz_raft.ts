@@ -170,7 +170,8 @@ export async function fuzzSubject(
     const common = { ...base, seed, electionsOnly, snapshots, omitted };
     if (!isScripted(seed)) return { ...common, electionMs, size: nodes ?? oddSizeOf(seed) };
     scriptedSize ??= await chooseScriptedSize({ ...common, electionMs: scriptedMs }, coverage);
-    return { ...common, electionMs: scriptedMs, size: scriptedSize };
+    const hasUnrequestedEvenSize = nodes === undefined && scriptedSize === SCRIPTED_SIZE;
+    return { ...common, electionMs: scriptedMs, size: scriptedSize, hasUnrequestedEvenSize };
   };
   for (const seed of seedsIn([...listed, ...added])) {
     const settings = await settingsOf(seed);

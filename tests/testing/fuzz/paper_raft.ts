@@ -76,6 +76,8 @@ export interface Habits {
   readonly hasPreVote?: boolean;
   readonly hasEmptyEntry?: boolean;
   readonly maxEntries?: number;
+  /** Whether half of an even cluster commits. That is safe, because every majority of votes includes one of those nodes. */
+  readonly commitsWithHalf?: boolean;
 }
 
 interface Entry {
@@ -359,7 +361,10 @@ class PaperRaft {
       this.#next[to] = this.#match[to] + 1;
       const sorted = [log.length, ...peers.map((id) => this.#match[id])].sort((a, b) => b - a);
       if (this.#has("sorts match indexes as strings")) sorted.sort().reverse();
-      const index = sorted[Math.floor(sorted.length / 2) - Number(this.#has("commits with a minority"))];
+      const index = sorted[
+        Math.floor((sorted.length - (this.habits.commitsWithHalf ? 1 : 0)) / 2) -
+        Number(this.#has("commits with a minority"))
+      ];
       if (this.#has("never commits")) return;
       if (this.#termAt(index) === term || this.#has("commits older terms")) this.#commitTo(index);
     });

@@ -1,5 +1,12 @@
 /** Scripted schedules have four nodes where they can, and warn about delays without failing or blaming a correct Raft. */
-import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
+import {
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
 import { fuzzOptions } from "../../../effects/cli/testing/fuzz_options.ts";
 import { SCRIPT_COUNT, SCRIPTED_SEEDS } from "../../../effects/testing/fuzz/directed/scripts.ts";
 import { fuzzRaft, fuzzSubject, planOf, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";
@@ -89,4 +96,12 @@ longTest("a gap that only an added scripted schedule has stays out of unchecked"
   const listed = await fuzzSubject({ create }, { seeds: scripted(1) });
   assertMatch(listed.unchecked.join(), /anchorIndex.*was not recognized/);
   assertNotMatch(listed.coverage ?? "", /skipped/);
+});
+
+longTest("half of four nodes may commit unless that size was asked for, but may never elect", async () => {
+  const [safe, seeds] = [withMessages({ commitsWithHalf: true }), scripted(times(2 * SCRIPT_COUNT, 3))];
+  assertEquals((await fuzzRaft(safe, { seeds })).unchecked, []);
+  await assertRejects(() => fuzzRaft(safe, { seeds, nodes: 4 }), Error, "commit-without-majority");
+  const unsafe = withMessages({ commitsWithHalf: true, bug: "wins with half of the votes" });
+  await assertRejects(() => fuzzRaft(unsafe, { seeds }), Error, "leader");
 });
