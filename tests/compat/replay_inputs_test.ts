@@ -3,6 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId } from "../../core/mod.ts";
 import { checkLog, type LogReport, recordLog } from "../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../effects/replay/message_log/read_log.ts";
+import { translateLogs } from "../../effects/replay/message_log/translate.ts";
 import { findAll } from "../../effects/replay/open/find_recordings.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
@@ -79,13 +80,19 @@ Deno.test("another Raft's log may have a field named disk", () => {
   assertEquals(check(RPCS.map((rpc) => ({ ...rpc, disk: "logged" }))).format, "figure-2");
 });
 
-/** The format and the broken rules of each run in these files. */
-async function verdictsOn(files: readonly (readonly object[])[]) {
-  const sources = files.map((lines, i) => ({
+type Line = object | string;
+
+function sourcesOf(files: readonly (readonly Line[])[]) {
+  return files.map((lines, i) => ({
     name: `n${i + 1}.log`,
-    open: () => [lines.map((line) => JSON.stringify(line))],
+    open: () => [lines.map((line) => typeof line === "string" ? line : JSON.stringify(line))],
   }));
-  return (await replayLogs(sources)).map(({ report }) => [report.format, ...report.violations.map(({ rule }) => rule)]);
+}
+
+/** The format and the broken rules of each run in these files. */
+async function verdictsOn(files: readonly (readonly Line[])[]) {
+  const logs = await replayLogs(sourcesOf(files));
+  return logs.map(({ report }) => [report.format, ...report.violations.map(({ rule }) => rule)]);
 }
 
 // These RPCs are also valid in a native log.
@@ -126,4 +133,94 @@ Deno.test("a native log with a remark in its header has the same verdict beside 
   const log = [{ remark: "second try", nodes: [1, 2, 3] }, ...campaigns, request(1, 2), vote(2, 1)];
   const verdict = ["raftfold", "contradicts-reducer"];
   assertEquals(await verdictsOn([log, log]), [verdict, verdict]);
+});
+
+const heartbeat = (from: number, to: number) => (
+  {
+    type: "AppendEntries",
+    from,
+    to,
+    term: 1,
+    leaderId: from,
+    prevLogIndex: 0,
+    prevLogTerm: 0,
+    entries: [],
+    leaderCommit: 0,
+  }
+);
+const election = (leader: number) => [request(leader, 2), vote(2, leader), heartbeat(leader, 2)];
+const applied = (
+  first: string,
+  second: string,
+) => [`raftfold: applied 1 2 ${first}`, `raftfold: applied 2 2 ${second}`];
+const withPrefix = (lines: readonly string[]) => lines.map((line) => `[app] ${line}`);
+
+Deno.test("a list of nodes before another Raft's RPCs does not change their verdict", async () => {
+  const logs = [
+    election(1),
+    [...election(1), ...election(3)],
+    [1, 3].flatMap((leader) => election(leader).map((rpc) => ({ ...rpc, group: `g${leader}` }))),
+    [...election(1), "# raftfold: test second", ...election(3)],
+    [...election(1), ...withPrefix(applied("a", "a"))],
+    [{ node: 1, type: "tick" }, ...election(1), ...withPrefix(applied("a", "b"))],
+  ];
+  for (const log of logs) {
+    for (const nodes of [[1, 2, 3], [1, 2, 3, 4, 5]]) {
+      assertEquals(
+        await verdictsOn([[{ event: "start", nodes }, ...log]]),
+        await verdictsOn([[{ event: "start" }, ...log]]),
+      );
+    }
+  }
+});
+
+/** The lines of an election that node 1 wins, as a log for each node or as one shared log. */
+function recordElection(layout: "per node" | "shared"): readonly (readonly string[])[] {
+  const shared = recordLog();
+  const logs = [1, 2, 3].map(() => layout === "shared" ? shared : recordLog());
+  const nodes: Node[] = [1, 2, 3].map((id) => right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2, 3])));
+  const queue: [NodeId, Message][] = [[1, { type: "Campaign" }]];
+  for (const [id, message] of queue) {
+    const [after, outbox] = logs[id - 1].step(nodes[id - 1], message);
+    nodes[id - 1] = after;
+    for (const effect of outbox) {
+      const sent = effect.type === "Send" ? [effect.message] : effect.type === "Persist" ? effect.then : [];
+      for (const one of sent) queue.push(["to" in one ? one.to : id, one]);
+    }
+  }
+  return [...new Set(logs)].map(({ lines }) => lines);
+}
+
+/** Only whether each run fails, because a later release may know the format better, and prove more. */
+async function failuresIn(files: readonly (readonly Line[])[]): Promise<readonly boolean[]> {
+  return (await verdictsOn(files)).map((verdict) => verdict.length > 1);
+}
+
+Deno.test("the other output around a recorded log is still checked", async () => {
+  const log = ["Starting", ...recordElection("shared")[0]];
+  const secondLeader = { type: "Append", from: 3, to: 2, term: 1, prev: { index: 0, term: 0 }, entries: [], commit: 0 };
+  assertEquals(await failuresIn([[...log, ...withPrefix(applied("a", "b"))]]), [true]);
+  assertEquals(await failuresIn([[...log, secondLeader]]), [true]);
+  assertEquals(await failuresIn([[...log, "raftfold: applied n1 2 a"]]), [false]);
+  const latin1 = Uint8Array.from(`${log.join("\n")}\ncaf\u00e9\n`, (character) => character.charCodeAt(0));
+  assertEquals(right(checkLog(latin1)).violations, []);
+});
+
+Deno.test("a recorded log hides no violation in the files beside it", async () => {
+  const [log] = recordElection("shared");
+  const nodes = ["a", "b"].map((command, i) => ({ id: i + 1, term: 1, log: [command], commit: 1 }));
+  assertEquals(await failuresIn([log, [{ nodes, disk: "logged" }]]), [false, true]);
+  assertEquals(await failuresIn([log, [log[0], ...applied("a", "b")]]), [false, true]);
+  const files = [1, 3].map((
+    node,
+  ) => [{ event: "start", nodes: [1, 2, 3] }, { node, type: "tick" }, heartbeat(4 - node, node)]);
+  assertEquals(await failuresIn([...files, log]), [true, false]);
+});
+
+Deno.test("the nodes of joined logs keep the names and the order of their files, by which steps are numbered", async () => {
+  const sources = sourcesOf(recordElection("per node"));
+  for (const ids of [[1, 2, 3], [2, 3, 1], [3, 2, 1]]) {
+    const nodes = await translateLogs(ids.map((id) => sources[id - 1]));
+    assertEquals(nodes.map(({ name }) => name), ids.map((id) => `n${id}.log/node-${id}`));
+  }
 });

@@ -83,7 +83,7 @@ function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: 
     orThrow(await input.requireOnlyMessages()());
     const lines = timelineToLog(
       orThrow(await input.timeline()()),
-      !input.recordings.some(({ sequenced }) => sequenced),
+      !input.recordings.some(({ report, sequenced }) => sequenced || report !== undefined),
     );
     if (out === undefined) return printLines(lines, output);
     orThrow(await prepareOutputPath(out, input.recordings)());

@@ -1,4 +1,5 @@
 // Detects whether a message log is in this library's format or in another implementation's.
+import * as O from "fp-ts/lib/Option.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
@@ -7,7 +8,7 @@ import { statementOf } from "./statements.ts";
 import { isTraceLine, TestReader } from "./test_output.ts";
 import { isUnreadable, type LogEvent, NodeNames } from "./log_event.ts";
 import { RECORDED_HEADER_START, recordedHeaderStart } from "./native/log_line.ts";
-import { LogReader, RECORDED_STEP } from "./native/log_reader.ts";
+import { isRecordedLine, LogReader, RECORDED_STEP } from "./native/log_reader.ts";
 import type { StatedLogs } from "./native/stated_logs.ts";
 
 /** One pass over the lines of a file, which avoids holding its text in memory. */
@@ -62,9 +63,10 @@ type Fact =
   | "header"
   | "nativeMessage"
   | "invalidNative"
-  /** The reader that allows remarks, quoted ids and any case has accepted a header, or a message after it. */
+  /** The reader that allows remarks, quoted ids and any case has accepted a header. */
   | "lenientHeader"
-  | "lenientMessage"
+  /** It has accepted the state of a node that is not new. */
+  | "storedState"
   /** It has accepted an input that no peer sends, such as a tick. The log of a simulator may have those too. */
   | "localInput"
   | "invalidLenient"
@@ -120,7 +122,10 @@ export function* chooseReader(
       return !isDecided(facts);
     },
   };
-  if (facts.seen.has("stepAfterBanner")) return new LogReader(file, { statedLogs, skipsText: true });
+  if (facts.seen.has("stepAfterBanner")) {
+    const skipsText = yield* hasOnlyUnrelatedText(file);
+    return skipsText ? new LogReader(file, { statedLogs, skipsText }) : foreignReader(file, names, facts);
+  }
   if (facts.seen.has("diskField") || isValidNative(facts) || isMistypedNative(facts)) {
     return new LogReader(file, { statedLogs });
   }
@@ -129,11 +134,30 @@ export function* chooseReader(
   throw noMessagesError(file, facts.seen.get("unreadable"), facts.seen.has("damagedMessage"));
 }
 
+/** Whether the lines that `recordLog` did not write can be skipped without losing a message or a statement. */
+function* hasOnlyUnrelatedText(file: string): Generator<Pass, boolean> {
+  const [native, foreign] = [new LogReader(file, { skipsText: true }), new ForeignReader()];
+  const isSafe = (line: string): boolean => {
+    if (isRecordedLine(line)) return true;
+    if (statementOf(line, Number) !== null) return O.exists(Boolean)(O.tryCatch(() => native.take(line).length > 0));
+    foreign.take(line);
+    return foreign.messages === 0;
+  };
+  let areAllSafe = true;
+  yield { isStrict: false, take: (line) => areAllSafe &&= isSafe(line) };
+  return areAllSafe;
+}
+
 /** Only the messages between peers are read then, so a native log gets a much weaker check. */
 function foreignReader(file: string, names: NodeNames, { seen }: Facts): ForeignReader {
   const reader = new ForeignReader(names);
   const weakerCheck = "so the log is read as another implementation's, without ticks, disk writes and restarts.";
-  if (seen.has("embeddedHeader")) {
+  if (seen.has("lenientHeader") && !seen.has("invalidLenient")) {
+    reader.notes.push(
+      `${file}:${seen.get("lenientHeader")} lists the nodes, but only RPCs follow, ${weakerCheck} ` +
+        'If it is meant to be a message log of raftfold, add "disk":"instant" to its header.',
+    );
+  } else if (seen.has("embeddedHeader")) {
     reader.notes.push(
       `${file}:${seen.get("embeddedHeader")} has the header of recordLog, but other text precedes it, ${weakerCheck} ` +
         "For the whole check, write it to a file of its own.",
@@ -160,8 +184,9 @@ function isDecided(facts: Facts): boolean {
 }
 
 function isValidNative({ seen }: Facts): boolean {
-  return (seen.has("text") && !seen.has("invalidNative")) ||
-    (seen.has("lenientMessage") && !seen.has("invalidLenient"));
+  if (seen.has("text") && !seen.has("invalidNative")) return true;
+  // Any implementation may log a list of its nodes and then RPCs, so the log must have more than that.
+  return (seen.has("localInput") || seen.has("storedState")) && !seen.has("invalidLenient");
 }
 
 function isMistypedNative(facts: Facts): boolean {
@@ -224,7 +249,7 @@ class FactCollector implements Facts {
     this.#note("nativeStart", NATIVE_START.test(line.slice(0, 100)));
     const events = this.#readAsForeign(line);
     if (!this.seen.has("invalidNative")) this.#readAsNative(line);
-    if (!this.seen.has("invalidLenient")) this.#readLeniently(line);
+    if (!this.seen.has("invalidLenient")) this.#readLeniently(text);
     if (this.seen.has("invalidNative")) this.#readLoosely(line, events);
     this.#note("stepAfterBanner", this.seen.has("headerAfterBanner") && RECORDED_STEP.test(text));
     if (this.#line <= MAX_BANNER_LINES) this.#readAsBanner(text);
@@ -276,7 +301,8 @@ class FactCollector implements Facts {
       this.#note("invalidLenient", this.#lenient.isStartAssumed);
       if (this.#lenient.isStartAssumed) return;
       this.#note("lenientHeader", true);
-      this.#note("lenientMessage", this.#lenient.messages > 0);
+      this.#note("diskField", this.#lenient.disk !== null);
+      this.#note("storedState", events.some(({ happened }) => "state" in happened && happened.state.term > 0));
       this.#note("localInput", events.some(({ happened }) => "message" in happened && !("from" in happened.message)));
     } catch (error) {
       if (!(error instanceof RecordingError)) throw error;

@@ -21,7 +21,7 @@ import { TestReader } from "./test_output.ts";
 import { type EventReader, type Events, NodeNames } from "./log_event.ts";
 import { recordedHeaderStart } from "./native/log_line.ts";
 import { MessageStore } from "./message_store.ts";
-import { LogReader } from "./native/log_reader.ts";
+import { isRecordedLine, LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { StatedLogs } from "./native/stated_logs.ts";
 import { EventPacker } from "./packed_events.ts";
@@ -171,7 +171,7 @@ function* passesOver(
 ): Generator<FilePass, readonly ReplayedLog[]> {
   const { empty, files, names } = yield* parseTogether(fileNames, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
-  const others = files.filter((file) => joined.length === 0 || !isRecorded(file));
+  const others = files.filter((file) => joined.length === 0 || !isRecorded(file) || hasOnlyClaims(file));
   const runs = others.length === 0 ? [] : runsOf(others);
   if (empty.length > 0 && !allowsEmptyFiles(files, runs)) throw empty[0].error;
   const notes = empty.map(({ name }) => `${name} has no Raft messages.`);
@@ -218,6 +218,12 @@ function isRecorded({ reader }: ParsedFile): boolean {
   return reader instanceof LogReader && reader.isRecorded;
 }
 
+/** A file without messages joins no run, but its statements or its nodes' states may still contradict each other. */
+function hasOnlyClaims({ reader }: ParsedFile): boolean {
+  return reader instanceof LogReader && reader.messages === 0 &&
+    (reader.hasStatements || reader.headers.some(({ states }) => states.filter(({ term }) => term > 0).length > 1));
+}
+
 /** Groups the files of `recordLog` by run. */
 function joinRecorded(files: readonly ParsedFile[], hooks: JoinHooks): readonly FileSet[] {
   const logs = files.flatMap(({ events, index, reader }) =>
@@ -249,7 +255,7 @@ interface ParsedFiles {
  */
 function* parseTogether(fileNames: readonly string[], maxPayloadBytes?: number): Generator<FilePass, ParsedFiles> {
   const lenient = yield* parseFiles(fileNames, false, maxPayloadBytes);
-  if (fileNames.length === 1 || !lenient.files.some(isNative) || lenient.files.some(isRecorded)) return lenient;
+  if (fileNames.length === 1 || !lenient.files.some((file) => isNative(file) && !isRecorded(file))) return lenient;
   const strict = yield* parseFiles(fileNames, true, maxPayloadBytes);
   const runs = runsOf(strict.files);
   const isCluster = strict.empty.length > 0 ? allowsEmptyFiles(strict.files, runs) : runs.some((run) => run.length > 1);
@@ -319,7 +325,9 @@ function* parseWith(
     decoding: mayBeCut ? { fatal: false } : reader instanceof LogReader ? STRICT : LENIENT,
     take: (line) => {
       lines++;
-      if (mayBeCut && line.includes(REPLACEMENT_CHARACTER)) suspect.push(lines);
+      if (mayBeCut && line.includes(REPLACEMENT_CHARACTER) && (!reader.skipsText || isRecordedLine(line))) {
+        suspect.push(lines);
+      }
       for (const event of lineReader.take(line)) {
         packer.push(event);
         if (lineReader === reader && "applied" in event.happened) output.statements.addNativeStatement();

@@ -114,8 +114,12 @@ export async function translateLogs(
     };
     const sequenced = !story.isJoined || firstTime === null;
     const times = { moments, needsAlignment: !sequenced };
-    return listed.map(([id, parts]): LoggedNode => ({
-      name: nodes.size === 1 ? file : `${file}/node-${id}`,
+    const fileOf = ([first]: readonly RunPart[]): string => placeOf(first?.line ?? 0).file;
+    const positionOf = (parts: readonly RunPart[]): number => story.joining.files.indexOf(fileOf(parts));
+    // The order of the nodes determines the numbers of concurrent steps, so it follows the order of the given files.
+    const ordered = listed.toSorted(([, a], [, b]) => positionOf(a) - positionOf(b));
+    return ordered.map(([id, parts]): LoggedNode => ({
+      name: nodes.size === 1 ? file : `${fileOf(parts)}/node-${id}`,
       sequenced,
       timed: firstTime !== null,
       report,

@@ -35,9 +35,17 @@ describe("a header", () => {
     const property = fc.property(anyHeader, (header) => {
       const { format, violations } = right(checkLog([header, ...TWO_CAMPAIGNS].join("\n")));
       assertEquals([format, violations.map(({ rule }) => rule)], ["raftfold", ["contradicts-reducer"]]);
-      assertEquals(right(checkLog([header, REQUEST, VOTE].join("\n"))).format, "raftfold");
+      // Before nothing but RPCs, such a line may also be another implementation's list of its nodes.
+      const ofRpcs = right(checkLog([header, REQUEST, VOTE].join("\n")));
+      if (header.includes('"disk"')) assertEquals(ofRpcs.format, "raftfold");
+      else assertEquals(ofRpcs.notes.join().includes('add "disk":"instant"'), ofRpcs.format !== "raftfold");
     });
     fc.assert(property, { seed: 3, numRuns: times(1_000, 25) });
+  });
+
+  it("with a remark is a native one if it gives a node a state", () => {
+    const header = '{"remark":"second try","nodes":[1,{"id":2,"term":1,"vote":2},3]}';
+    assertEquals(right(checkLog([header, REQUEST, VOTE])).format, "raftfold");
   });
 
   it("of recordLog is refused if it is invalid, and not read as another format", () => {

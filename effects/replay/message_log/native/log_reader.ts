@@ -41,6 +41,10 @@ export const RECORDED_STEP: RegExp = /^\{"node":\d+,(?:"at":[\d.e+-]+,)?"(?:mess
 /** Its header, which may follow half a line. */
 const RECORDED_HEADER = /^(?:[{\0].*?)?\{"version":"1\.\d+","nodes":\[/;
 
+export function isRecordedLine(line: string): boolean {
+  return RECORDED_STEP.test(line) || RECORDED_HEADER.test(line);
+}
+
 /** The limit of a `Date`. */
 const MAX_TIME_MS = 8.64e15;
 
@@ -133,7 +137,7 @@ export class LogReader implements EventReader {
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
     this.hasStatements ||= happened !== undefined;
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
-    if (this.skipsText && !RECORDED_STEP.test(text) && !RECORDED_HEADER.test(text)) {
+    if (this.skipsText && !isRecordedLine(text)) {
       if (text.trim() !== "") this.skippedLines++;
       return [];
     }
