@@ -355,15 +355,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       this.#node;
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
-    const losesVote = (id: NodeId): boolean => isRemoved(id) || [...changes.learners?.keys() ?? []].includes(id);
-    // A leader steps down when it loses its vote, so it could not confirm the change. If it is removed, it also receives
-    // no more entries, and could not answer the writes that it has accepted.
+    // A removed node receives no more entries, so it could not answer the writes that it accepted as the leader.
     const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> => {
       const { voters } = engine.node.configuration;
-      if (!losesVote(leader) || voters.every(losesVote)) return TE.right(leader);
-      const others = voters.filter((id) => id !== leader && losesVote(id));
-      const reason = isRemoved(leader) ? "Removal" : "Requested";
-      return pipe(() => this.#transfer(undefined, reason, options, others), TE.orElse(() => TE.right(leader)));
+      if (!isRemoved(leader) || voters.every(isRemoved)) return TE.right(leader);
+      const others = voters.filter((id) => id !== leader && isRemoved(id));
+      return pipe(() => this.#transfer(undefined, "Removal", options, others), TE.orElse(() => TE.right(leader)));
     };
     const target = (): ConfigurationIds => configurationAfter(engine.node.configuration, changes);
     // A removed leader cannot confirm a change by a retry, but this node may have applied the change itself.

@@ -39,14 +39,19 @@ export class Confirmation {
   async confirm(changedBy: NodeId, deadline: number, signal: AbortSignal | undefined): Promise<void> {
     const { clock, engine, identity, settings } = this.#parts;
     // A removed node no longer follows the leader, but can still ask it.
-    const leader = O.getOrElse(() => changedBy)(leaderOf(engine.node));
-    const { term } = engine.node;
+    const knownLeader = (): NodeId => O.getOrElse(() => changedBy)(leaderOf(engine.node));
     await withAnySignal([signal, this.#parts.signal], async (stop) => {
-      while (!stop.aborted && engine.node.term === term && clock.now() < deadline) {
+      const hasTime = (): boolean => !stop.aborted && clock.now() < deadline;
+      const pause = (): Promise<unknown> =>
+        wait(Math.min(settings.tickMs, Math.max(0, deadline - clock.now())), clock, stop);
+      // A leader that has made itself a learner steps down at once, so its successor must confirm the change.
+      while (hasTime() && engine.node.configuration.learners.includes(knownLeader())) await pause();
+      const [leader, { term }] = [knownLeader(), engine.node];
+      while (hasTime() && engine.node.term === term) {
         const outcome =
           await (leader === identity.id ? this.commitEntry(deadline, stop) : this.#ask(leader, deadline, stop));
         if (outcome === null || outcome === "SteppedDown") return;
-        await wait(Math.min(settings.tickMs, Math.max(0, deadline - clock.now())), clock, stop);
+        await pause();
       }
     });
   }

@@ -43,12 +43,26 @@ for (const [name, choose] of Object.entries(CALLS)) {
     }));
 }
 
+function asLearner(node: CounterNode): ReadonlyMap<number, string> {
+  const { address } = node.status().members.find(({ id }) => id === node.id)!;
+  return new Map([[node.id, O.toUndefined(address)!]]);
+}
+
+Deno.test("a leader's own demotion succeeds at its deadline if no successor can be elected", () =>
+  withCluster(3, {}, async (cluster) => {
+    const { followers, leader } = await settled(cluster);
+    cluster.isolate(followers[0].id);
+    const startedAt = cluster.clock.now();
+    const demotion = leader.changeMembers({ force: true, learners: asLearner(leader) }, { timeoutMs: 300 });
+    assertEquals(right(await cluster.waitFor(demotion)).learners, [leader.id]);
+    assertAlmostEquals(cluster.clock.now() - startedAt, 300, 1);
+  }));
+
 for (const asked of ["leader", "follower"] as const) {
   Deno.test(`two of three voters serve just after the ${asked} has made the leader a learner`, () =>
     withCluster(4, {}, async (cluster) => {
       const { followers, leader } = await settled(cluster);
-      const { address } = leader.status().members.find(({ id }) => id === leader.id)!;
-      const learners = new Map([[leader.id, O.toUndefined(address)!]]);
+      const learners = asLearner(leader);
       let survivors: number[] = [];
       const demotion = (asked === "leader" ? leader : followers[0]).changeMembers({ learners }).finally(() => {
         survivors = followers.filter((node) => node.status().role !== "leader").map(({ id }) => id).slice(0, 2);
