@@ -5,6 +5,7 @@ import { checkLog, type LogReport, recordLog } from "../../effects/replay/messag
 import { replayLogs } from "../../effects/replay/message_log/read_log.ts";
 import { translateLogs } from "../../effects/replay/message_log/translate.ts";
 import { findAll } from "../../effects/replay/open/find_recordings.ts";
+import { run } from "../cli/replay/command_line.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { testsThatNeed } from "../support/permissions.ts";
@@ -175,9 +176,9 @@ Deno.test("a list of nodes before another Raft's RPCs does not change their verd
 });
 
 /** The lines of an election that node 1 wins, as a log for each node or as one shared log. */
-function recordElection(layout: "per node" | "shared"): readonly (readonly string[])[] {
-  const shared = recordLog();
-  const logs = [1, 2, 3].map(() => layout === "shared" ? shared : recordLog());
+function recordElection(layout: "per node" | "shared", options = {}): readonly (readonly string[])[] {
+  const shared = recordLog(options);
+  const logs = [1, 2, 3].map(() => layout === "shared" ? shared : recordLog(options));
   const nodes: Node[] = [1, 2, 3].map((id) => right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2, 3])));
   const queue: [NodeId, Message][] = [[1, { type: "Campaign" }]];
   for (const [id, message] of queue) {
@@ -224,3 +225,17 @@ Deno.test("the nodes of joined logs keep the names and the order of their files,
     assertEquals(nodes.map(({ name }) => name), ids.map((id) => `n${id}.log/node-${id}`));
   }
 });
+
+testWithFiles(
+  "export writes the same lines for a node's timed log, whether or not it is joined to others",
+  async () => {
+    const [logs, out] = [tempDirectory(), tempDirectory()];
+    let time = 1_700_000_000_000;
+    for (const [i, lines] of recordElection("per node", { now: () => time += 10 }).entries()) {
+      await Deno.writeTextFile(`${logs}/n${i + 1}.jsonl`, `${lines.join("\n")}\n`);
+    }
+    assertEquals((await run("export", logs, "--out", out)).code, 0);
+    assertEquals((await run("export", `${logs}/n2.jsonl`, "--out", `${out}/alone.jsonl`)).code, 0);
+    assertEquals(await Deno.readTextFile(`${out}/node-2.jsonl`), await Deno.readTextFile(`${out}/alone.jsonl`));
+  },
+);

@@ -5,8 +5,11 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
+import { withLoggedTimes } from "../../replay/message_log/translate.ts";
+import type { NodeRecording } from "../../replay/open/read_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, orThrow, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output, Progress } from "../terminal/output.ts";
@@ -101,11 +104,15 @@ function print(input: CommandInput, output: Output): TaskEither<Problem, void> {
   }
   const watching = { ...output, terminal: output.terminal && output.prints !== true };
   const count = { bytes: 0 };
-  const lines = exportLines(recordings[0].records(count));
+  const lines = linesOf(recordings[0], count);
   return input.read((bar) => attempt(() => printLines(lines, output, progressCallback(bar, count))), watching);
 }
 
 type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+
+function linesOf({ records, story }: NodeRecording, count: ReadCount): AsyncIterable<readonly string[]> {
+  return exportLines(story?.isJoined ? withLoggedTimes(records(count)) : records(count));
+}
 
 async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {
   for await (const some of lines) {
@@ -123,10 +130,10 @@ function exportAll(input: CommandInput, out: string): TaskEither<Problem, readon
     const progress = progressCallback(bar, count);
     return pipe(
       recordings,
-      TE.traverseSeqArrayWithIndex((i, { name, records }) =>
+      TE.traverseSeqArrayWithIndex((i, { name }) =>
         pipe(
           prepareOutputPath(files[i], recordings),
-          TE.flatMap(() => writeLines(exportLines(records(count)), files[i], progress)),
+          TE.flatMap(() => writeLines(linesOf(recordings[i], count), files[i], progress)),
           TE.map((lines) => ({ name, file: files[i], lines })),
         )
       ),

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { PackedNumbers } from "../common/packed_numbers.ts";
-import type { OrderedPlace, PlacedRecord } from "../recording/record.ts";
+import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
 import type { Node } from "./native/node.ts";
@@ -169,6 +169,19 @@ function* recordsWithPositions(
         place,
       };
     }
+  }
+}
+
+/** Gives the steps of a joined log their logged times again, as the steps of any other log have them. */
+export async function* withLoggedTimes(records: Records): AsyncGenerator<readonly PlacedRecord[]> {
+  let start = 0;
+  for await (const batch of records) {
+    yield batch.map(({ place, record }): PlacedRecord => {
+      if (record.type === "Steps") return { place, record: { ...record, ms: start + record.ms } };
+      if (record.type !== "Segment") return { place, record };
+      start = O.isSome(record.began) ? Date.parse(record.began.value) : 0;
+      return { place, record: { ...record, began: O.none } };
+    });
   }
 }
 
