@@ -16,7 +16,15 @@ import { type LogEvent, peerMessageOf } from "../log_event.ts";
 import { LogFold } from "../log_fold.ts";
 import { COMPARED_TYPES } from "../reducer_check.ts";
 import type { MergedOrder } from "./merged_order.ts";
-import { dataDigestOf, EVENTS_PER_CALL, isEmpty, type JoinHooks, type ProcessLog } from "./process_log.ts";
+import type { Life } from "./outline.ts";
+import {
+  confirmsWrite,
+  dataDigestOf,
+  EVENTS_PER_CALL,
+  isEmpty,
+  type JoinHooks,
+  type ProcessLog,
+} from "./process_log.ts";
 
 /** How well the logs confirm each other. */
 export class Agreement {
@@ -31,10 +39,10 @@ export class Agreement {
   readonly missing = new Set<NodeId>();
 }
 
-/** Appends the events of `logs` to `order`. `successions` has the logs of each node, the oldest first. */
+/** Appends the events of `logs` to `order`. `successions` has the lives of each node, the oldest first. */
 export function mergeByCause(
   logs: readonly ProcessLog[],
-  successions: ReadonlyMap<NodeId, readonly ProcessLog[]>,
+  successions: ReadonlyMap<NodeId, readonly Life[]>,
   order: MergedOrder,
   { onMerged, step }: JoinHooks,
 ): Agreement {
@@ -129,6 +137,8 @@ class Cursor {
 /** What the merged events show of one node. */
 interface Sender {
   state: Node | undefined;
+  /** The highest term that its current process is known to have stored. */
+  storedTerm: number;
   /** Its logs that have not ended. */
   readonly remaining: ProcessLog[];
   /** The ranges of terms in which it may have taken steps that no log has. */
@@ -143,28 +153,44 @@ const WAITING = 2;
 /** If all logs are waiting, their folds run this many events ahead to see which messages are still to come. */
 const LOOKAHEAD_EVENTS = 4_096;
 
+/** Why a delivery waits. If all logs are waiting, the first of these goes next. "Until later": a fold has it ahead. */
+const DEADLOCK_ORDER = [
+  "none",
+  "lost",
+  "altered",
+  "lost until later",
+  "uncompared",
+  "uncompared until later",
+  "unsent",
+  "unsent until later",
+] as const;
+
 class CausalMerge {
   readonly #order: MergedOrder;
   readonly #messages = new RecentMessages();
   readonly #senders = new Map<NodeId, Sender>();
   readonly #agreement = new Agreement();
+  /** Whether some node has restarted without a term that it had stored. The others run the same host. */
+  readonly #losesTerms: boolean;
   #running: Cursor[] = [];
   #unstarted: readonly Cursor[];
   #turn = 0;
 
   constructor(
     logs: readonly ProcessLog[],
-    successions: ReadonlyMap<NodeId, readonly ProcessLog[]>,
+    successions: ReadonlyMap<NodeId, readonly Life[]>,
     order: MergedOrder,
     step: Reducer | undefined,
   ) {
     this.#order = order;
+    this.#losesTerms = [...successions.values()].some(hasLostTerm);
     const earlier = new Map<ProcessLog, ProcessLog[]>();
-    for (const [id, own] of successions) {
+    for (const [id, lives] of successions) {
+      const own = lives.map(({ outline }) => outline.log);
       own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
       const start = own[0].starts.get(id);
       const gaps = start === undefined || isEmpty(start) ? [] : [[0, start.term] as const];
-      this.#senders.set(id, { state: undefined, remaining: [...own], gaps });
+      this.#senders.set(id, { state: undefined, storedTerm: 0, remaining: [...own], gaps });
     }
     const cursors = new Map(logs.map((log) => [log, new Cursor(log, this.#messages, step)]));
     for (const [log, { predecessors }] of cursors) {
@@ -224,16 +250,23 @@ class CausalMerge {
     }
     // A message may have been forgotten during a long wait, and sent since.
     for (const cursor of this.#running) this.#prepare(cursor);
-    const rankOf = ({ pending: [next] }: Cursor): number => {
-      const { copies, message } = next;
-      if (message === null || this.#readinessOf(next) !== WAITING) return 0;
-      return (this.#mayBeLost(message) ? 1 : isCompared(message) ? 5 : 3) + Number(copies?.isKnown);
-    };
+    const rankOf = ({ pending: [next] }: Cursor): number => DEADLOCK_ORDER.indexOf(this.#waitOf(next));
     const termOf = ({ pending: [{ message }] }: Cursor): number => message?.term ?? 0;
     return this.#running.reduce((a, b) => {
       const difference = rankOf(b) - rankOf(a) || termOf(b) - termOf(a);
       return difference < 0 || (difference === 0 && isEarlier(b, a)) ? b : a;
     });
+  }
+
+  #waitOf(next: Pending): typeof DEADLOCK_ORDER[number] {
+    const { copies, message } = next;
+    if (message === null || this.#readinessOf(next) !== WAITING) return "none";
+    const kind = this.#mayBeLost(message) ? "lost" : isCompared(message) ? "unsent" : "uncompared";
+    if (copies?.isKnown) return `${kind} until later`;
+    if (message.type !== "RequestVoteResponse" || !message.granted) return kind;
+    // A vote that a host has altered belongs after the step that sent the refusal, and thus after its request.
+    const refusal = this.#messages.copiesOf({ ...message, granted: false });
+    return refusal.sent > 0 ? "altered" : refusal.isKnown ? `${kind} until later` : kind;
   }
 
   #mayBeLost({ from, term, type }: PeerMessage): boolean {
@@ -251,7 +284,10 @@ class CausalMerge {
     cursor.turn = ++this.#turn;
     for (const one of sends) one.sent++;
     const sender = this.#senders.get(event.node);
-    if (sender !== undefined) sender.state = after;
+    if (sender !== undefined) {
+      sender.state = after;
+      sender.storedTerm = storedTermAfter(event, sender.storedTerm);
+    }
     if (cursor.hasEnded) this.#endLog(cursor);
     else this.#prepare(cursor);
   }
@@ -284,11 +320,27 @@ class CausalMerge {
       // A node stores its term before it sends a message in it, unless its host is one that loses terms.
       const restartTerm = sender.remaining.at(0)?.starts.get(id)?.term ?? Infinity;
       const term = sender.state?.term ?? 0;
-      sender.gaps.push([term, restartTerm < term ? Infinity : restartTerm]);
+      // A process whose whole log is lost may have started in between, from the stored term.
+      sender.gaps.push([
+        Math.min(sender.storedTerm, restartTerm),
+        restartTerm < term || this.#losesTerms ? Infinity : restartTerm,
+      ]);
     }
     this.#running = this.#running.filter((one) => one !== cursor);
     this.#startLogs();
   }
+}
+
+/** Only a restart within one file counts, because another file may belong to another run. */
+function hasLostTerm(lives: readonly Life[]): boolean {
+  return lives.slice(1).some(({ outline, start }, i) =>
+    outline.log.file === lives[i].outline.log.file && start.term < lives[i].storedTerm
+  );
+}
+
+function storedTermAfter({ happened }: LogEvent, before: number): number {
+  if ("state" in happened) return happened.state.term;
+  return "message" in happened && confirmsWrite(happened.message) ? Math.max(before, happened.message.term) : before;
 }
 
 function isEarlier(a: Cursor, b: Cursor): boolean {

@@ -17,8 +17,8 @@ export type Cluster = readonly Outline[];
 export interface FoundCluster {
   /** The processes that their files tie together. They remain if the whole cluster turns out to be wrong. */
   readonly parts: readonly Cluster[];
-  /** Whether some node begins anew in two logs, so that there may be several runs. */
-  readonly hasRivals: boolean;
+  /** Whether some node begins anew in two logs, or has a file that does not continue its previous one. */
+  readonly mayBeSeveralRuns: boolean;
 }
 
 export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
@@ -44,8 +44,12 @@ export function findClusters(outlines: readonly Outline[]): readonly FoundCluste
   }
   return clusters.all.flatMap((cluster) => {
     const own = parts.filter(([first]) => clusters.of(first) === cluster);
-    const isDoubtful = hasRivals && (entangled.some((one) => clusters.of(one) === cluster) || !fitTogether(own));
-    return isDoubtful ? own.map((part) => ({ parts: [part], hasRivals })) : [{ parts: own, hasRivals }];
+    const fit = fitTogether(own);
+    const isDoubtful = hasRivals
+      ? entangled.some((one) => clusters.of(one) === cluster) || !fit
+      : haveOtherHistories(own);
+    const mayBeSeveralRuns = hasRivals || !fit;
+    return (isDoubtful ? own.map((part) => [part]) : [own]).map((parts) => ({ parts, mayBeSeveralRuns }));
   });
 }
 
@@ -191,6 +195,18 @@ function seamsOf(parts: readonly Cluster[]): readonly (readonly [previous: Life,
 
 function fitTogether(parts: readonly Cluster[]): boolean {
   return seamsOf(parts).every(([previous, next]) => keepsState(previous, next) && resumes(previous, next));
+}
+
+/**
+ * Whether several nodes have a file that starts with an older entry where their previous file has committed a newer one.
+ * A faulty host loses entries, but a run that starts from a fixture has different ones.
+ */
+function haveOtherHistories(parts: readonly Cluster[]): boolean {
+  const conflicts = seamsOf(parts).filter(([{ end: { log }, storedIndex }, { start: { log: { last } } }]) => {
+    const index = Math.min(storedIndex, last.index);
+    return log.knows(index) && log.termAt(index) > last.term;
+  });
+  return new Set(conflicts.map(([{ start }]) => start.id)).size > 1;
 }
 
 /**

@@ -38,9 +38,9 @@ interface Merge {
 
 export function joinLogs(logs: readonly ProcessLog[], hooks: JoinHooks): readonly JoinedFiles[] {
   if (logs.length === 1) return [{ files: [logs[0].file], merged: null, isIncomplete: false }];
-  const runs = findClusters(outlinesOf(logs, hooks)).flatMap(({ hasRivals, parts }): readonly Run[] => {
+  const runs = findClusters(outlinesOf(logs, hooks)).flatMap(({ mayBeSeveralRuns, parts }): readonly Run[] => {
     const merge = parts.length > 1 ? mergeCluster(parts.flat(), hooks) : null;
-    return merge !== null && isOneRun(merge.agreement, hasRivals)
+    return merge !== null && isOneRun(merge.agreement, mayBeSeveralRuns)
       ? [{ cluster: parts.flat(), merge }]
       : parts.map((cluster) => ({ cluster, merge: null }));
   });
@@ -62,15 +62,18 @@ export function joinLogs(logs: readonly ProcessLog[], hooks: JoinHooks): readonl
  * Separate runs stop confirming each other where they diverge. If a host alters or makes up a message, the answers to it
  * are confirmed again, but that is trusted only if the logs cannot be those of several runs.
  */
-function isOneRun({ confirmedSince, contradicted, otherData, sameData }: Agreement, hasRivals: boolean): boolean {
-  return hasRivals ? contradicted + otherData === 0 : confirmedSince >= 2 * contradicted && sameData >= otherData;
+function isOneRun(
+  { confirmedSince, contradicted, otherData, sameData }: Agreement,
+  mayBeSeveralRuns: boolean,
+): boolean {
+  return mayBeSeveralRuns
+    ? contradicted + otherData === 0
+    : confirmedSince >= 2 * contradicted && sameData >= otherData;
 }
 
 function mergeCluster(cluster: Cluster, hooks: JoinHooks): Merge {
   const logs = cluster.map(({ log }) => log);
-  const successions = new Map(
-    [...livesInOrder(cluster)].map(([id, lives]) => [id, lives.map(({ outline }) => outline.log)]),
-  );
+  const successions = livesInOrder(cluster);
   const order = new MergedOrder();
   // As in a single log, a node without steps is in the state that a header gives it.
   const started = new Set(successions.keys());

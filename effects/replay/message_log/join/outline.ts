@@ -4,11 +4,11 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { forEachSent, isFromPeer, isSelfAddressed } from "../../common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import { peerMessageOf } from "../log_event.ts";
 import { LogFold, type LogStep } from "../log_fold.ts";
-import { dataDigestOf, EVENTS_PER_CALL, type JoinHooks, type ProcessLog } from "./process_log.ts";
+import { confirmsWrite, dataDigestOf, EVENTS_PER_CALL, type JoinHooks, type ProcessLog } from "./process_log.ts";
 
 /** One node between a start and the end of its process. */
 export class Life {
@@ -34,7 +34,7 @@ export class Life {
   take({ after, message }: LogStep): void {
     this.end = after;
     this.storedIndex = Math.max(this.storedIndex, Math.min(after.commit, after.stable));
-    if (!isSelfAddressed(message) || message.type === "RequestPreVoteResponse") return;
+    if (!confirmsWrite(message)) return;
     this.hasWritten = true;
     this.storedTerm = Math.max(this.storedTerm, message.term);
   }

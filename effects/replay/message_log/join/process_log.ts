@@ -1,9 +1,10 @@
 // The log of one process: the lines from a header of `recordLog` up to the next header or the end of the file.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
+import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { LazyList } from "../../common/lazy_list.ts";
+import { isSelfAddressed } from "../../common/message_origin.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
 import type { Reducer } from "../../recording/run.ts";
@@ -58,6 +59,11 @@ function stateOf({ happened }: LogEvent): Node | null {
 
 export function isEmpty({ log, term }: Node): boolean {
   return term === 0 && log.lastIndex === 0;
+}
+
+/** Whether a node gets this message only once a write in the message's term is durable. */
+export function confirmsWrite(message: Message): message is Message & { readonly term: number } {
+  return isSelfAddressed(message) && message.type !== "RequestPreVoteResponse";
 }
 
 const [hasher, payloadHasher] = [new Hasher(), new Hasher()];
