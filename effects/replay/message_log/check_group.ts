@@ -7,7 +7,8 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { initialStates, inputsFor } from "./foreign/illustration.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
-import { checkWithVoters } from "../checks/safety/check_message.ts";
+import { changesMembership, checkWithVoters } from "../checks/safety/check_message.ts";
+import { ElectionReview } from "../checks/safety/election_review.ts";
 import { castVote, checkLeader, creditVote } from "../checks/safety/elections.ts";
 import { type CheckResult, type Evidence, nodeFacts } from "../checks/safety/evidence.ts";
 import { type Deviation, StepChecker } from "../checks/safety/figure_2.ts";
@@ -209,6 +210,7 @@ class GroupCheck implements GroupResult {
   #followerGap: Gap | null = null;
   /** By line, why an acknowledgement proves nothing about its sender. */
   readonly #doubtfulAcks = new Map<number, Gap>();
+  readonly #electionReview = new ElectionReview();
   #evidence: Evidence;
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
@@ -279,6 +281,7 @@ class GroupCheck implements GroupResult {
     if (this.#reducerCheck !== null) {
       if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
       if ("message" in happened) this.#checkDelivery(happened.message, line);
+      if ("message" in happened) this.#checkOwnVote(happened.message, line);
       if ("state" in happened) this.#checkRestart(happened.state, line);
       if ("state" in happened) this.#reducerCheck.started(happened.state, line);
       if (!this.#reducerCheck.isInSync) this.#hostCheck?.stop();
@@ -308,6 +311,7 @@ class GroupCheck implements GroupResult {
 
   finish(applied: readonly FoundViolation[]): void {
     const { violations } = this;
+    if (this.#options.native?.isJoined) this.#review();
     if (violations.length === 0) this.#reducerCheck?.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
     if (this.#reducerCheck?.hasWrongStart === false) this.hostHints = this.#hostCheck?.finish() ?? [];
@@ -323,6 +327,16 @@ class GroupCheck implements GroupResult {
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
     this.violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** The order of concurrent events in a joined run is arbitrary, so a proof may be complete only at its end. */
+  #review(): void {
+    const { violations } = this;
+    this.#reducerCheck?.review(this.#evidence);
+    for (const found of this.#electionReview.finish(this.#evidence)) {
+      if (!violations.some(({ line, rule }) => line === found.line && rule === found.rule)) this.#report(found);
+    }
+    violations.sort((a, b) => a.line - b.line);
   }
 
   /** Adds the leaders that share a term with another, but have shown in no message. */
@@ -457,9 +471,21 @@ class GroupCheck implements GroupResult {
     if (this.#options.played.has(message.from)) this.#playedLines.add(line);
     this.#checkMerge(message, line);
     this.#current = message;
-    this.#check(message.from, message.term, line, (evidence) => checkWithVoters(evidence, message));
+    const compared = this.#options.native?.isJoined ? withChangesAsCommands(message) : message;
+    this.#check(message.from, message.term, line, (evidence) => checkWithVoters(evidence, compared));
+    if (this.#options.native?.isJoined) {
+      this.#electionReview.add(this.#evidence, message, line === this.#unconfirmedLine);
+    }
     this.#reducerCheck?.delivered(message, this.nodes.get(message.from), line);
     this.#current = null;
+  }
+
+  /** A node that restarts may forget a campaign, so its requests prove no vote. Its own log shows when one is stored. */
+  #checkOwnVote(message: Message, line: number): void {
+    if (message.type !== "RequestVoteResponse" || message.from !== message.to) return;
+    const { from, term } = message;
+    if (!this.#options.native?.isJoined || !this.#survey.restarted.has(from)) return;
+    this.#check(from, term, line, (evidence) => castVote(evidence, from, from, term));
   }
 
   /** In a complete log, a send must not count as a delivery. A traced send is checked with its step. */
@@ -623,7 +649,9 @@ class GroupCheck implements GroupResult {
     const { violations } = this;
     const text = this.#options.names.inText(describeViolation(violation.facts));
     // Retransmissions repeat a violation, and a broken rule says more than the contradiction that comes with it.
-    const isRedundant = violation.rule === "contradicts-reducer" && violations.at(-1)?.line === violation.line;
+    // In a joined run, it is chance whether the two share a line, so both are reported.
+    const isRedundant = violation.rule === "contradicts-reducer" && !this.#options.native?.isJoined &&
+      violations.at(-1)?.line === violation.line;
     if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
     this.#reported.add(text);
     const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
@@ -641,6 +669,12 @@ class GroupCheck implements GroupResult {
       ? this.#sends.describe(logged, sender, this.#options.describeLine)
       : null;
   }
+}
+
+/** The checker skips the data of membership changes, which other logs print in several ways. `recordLog` has one way. */
+function withChangesAsCommands(message: PeerMessage): PeerMessage {
+  if (message.type !== "Append" || !changesMembership(message)) return message;
+  return { ...message, entries: message.entries.map((entry) => ({ ...entry, type: "normal" })) };
 }
 
 /** Whether a restarted node has an entry or a commit index that it did not have `before`. */

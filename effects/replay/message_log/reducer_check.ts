@@ -20,7 +20,7 @@ import { STEP_CHECKS } from "../checks/invariants/step_checks.ts";
 import { logWritesAreReported, ownCommitsAreImmutable } from "../checks/invariants/whole_logs.ts";
 import { CommitProof } from "../checks/safety/commit_proof.ts";
 import { checkLeader } from "../checks/safety/elections.ts";
-import { initialEvidence } from "../checks/safety/evidence.ts";
+import { type Evidence, initialEvidence } from "../checks/safety/evidence.ts";
 import { isNewer } from "../checks/safety/leader_logs.ts";
 import { type FoundViolation, violation } from "../checks/safety/violation.ts";
 import { addressed, roleInWords } from "../common/describe.ts";
@@ -236,6 +236,11 @@ export class ReducerCheck {
     // Until then, the invariants find the same conflicts in the replayed states.
     this.#commits.isActive ||= isUnsent;
     this.#commits.delivered(logged, line, isUnsent);
+  }
+
+  /** Call after the last line of a joined run. */
+  review(evidence: Evidence): void {
+    this.#commits.review(evidence);
   }
 
   /** Call after the last line of a log without violations, whose replayed states may still show a conflict. */

@@ -35,8 +35,8 @@ import { violation, withProof } from "./violation.ts";
 /** A cause shows shortly before its effect, and each call copies these messages. */
 const MAX_RECENT_MESSAGES = 128;
 
-/** A symbol cannot collide with a field that a program has added to its evidence. */
-const RECENT: unique symbol = Symbol("raftfold.recent");
+/** The prefix avoids the fields that a program has added to its evidence. `structuredClone` would drop a symbol. */
+const RECENT = "raftfold.recent";
 
 interface EvidenceWithRecent extends Evidence {
   /** The latest messages. They help to find the cause of a violation, but prove none. */
@@ -154,7 +154,7 @@ function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbea
     const replicated = Math.max(0, ...own.map((set) => majorityIndex(set, [[leader, held], ...acks])));
     if (replicated < commit) continue;
     const base = facts.base ?? nodeFacts(before, leader, earlier).shortestLog;
-    if (base === null || replicated > base.index) return [evidence, []];
+    if (base === null || facts.hasTwoLeaders || replicated > base.index) return [evidence, []];
     older ??= { facts, base };
   }
   const found = older !== null

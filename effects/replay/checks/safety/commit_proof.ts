@@ -9,8 +9,10 @@ import type { Log } from "../../../../core/log.ts";
 import type { Append, Heartbeat, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { changesMembership } from "./check_message.ts";
-import { digestOf, majorityIndex, type Observed } from "./evidence.ts";
+import { entryFacts } from "./entry_table.ts";
+import { digestOf, type Evidence, majorityIndex, type Observed, termFacts } from "./evidence.ts";
 import { describePosition, MAX_TERMS_SEARCHED } from "./leader_logs.ts";
+import { differ } from "./replication.ts";
 import type { ProofLine } from "./rules.ts";
 import { type FoundViolation, violation, type ViolationFacts } from "./violation.ts";
 
@@ -52,6 +54,10 @@ export class CommitProof {
   /** By the term in which the commit is known. */
   readonly #commits = new Map<number, Commit>();
   readonly #starts = new Map<number, TermStart>();
+  /** By term, the lowest entry of that term that a second leader has sent. */
+  readonly #rivalEntries = new Map<number, Observed<EntryId> & { readonly node: NodeId }>();
+  /** By term, the highest entry that a second leader has shown as committed. */
+  readonly #rivalCommits = new Map<number, Commit>();
   /** The latest stated log of each node. */
   readonly #stated = new Map<NodeId, { readonly log: Log; readonly line: number }>();
   /** The highest commit index in any state or message. */
@@ -106,6 +112,7 @@ export class CommitProof {
     } else if (message.type === "Append" || message.type === "Heartbeat") {
       const leader = this.#leaderOf(from, term);
       if (leader !== null) this.#addRequest(leader, message, line, isUnsent);
+      else if (message.type === "Append") this.#addRivalAppend(message, line);
     }
   }
 
@@ -118,6 +125,42 @@ export class CommitProof {
     if (leader?.node !== id || leader.last === null || this.#mayChangeVoters) return;
     const entry = this.#entryAt(leader.last, commit);
     if (entry?.term === term) this.#addCommit(term, id, entry, line);
+  }
+
+  /**
+   * Makes the comparisons that another order of concurrent events would have made: those of a term's second leader, and
+   * those of a stated log with the appends before it.
+   */
+  review(evidence: Evidence): void {
+    if (!this.isActive) return;
+    for (const [term, commit] of this.#rivalCommits) this.#addCommit(term, commit.node, commit, commit.line);
+    for (const { index, line, node, term } of this.#rivalEntries.values()) {
+      const [, commit] = [...this.#commits].find(([knownIn, commit]) => knownIn < term && commit.index >= index) ?? [];
+      if (commit === undefined) continue;
+      this.#reportConflict(line, { kind: "leader-lacks-commit", node, term, index, other: commit.node }, [
+        commitLine(commit),
+      ]);
+    }
+    for (const [node, { line, log }] of this.#stated) {
+      for (const { data, index, term } of log.slice(log.first, log.lastIndex)) {
+        const [sent, digest] = [entryFacts(termFacts(evidence, term).entries, index), digestOf(data)];
+        if (this.#hasOtherData || sent === undefined || !differ(sent.digest, digest)) continue;
+        this.#hasOtherData = true;
+        const facts = { kind: "entries-differ", node, entry: { index, term }, previousTerms: null } as const;
+        this.#report(violation(line, facts, [{ line: sent.line, note: "the entry is first sent" }]));
+      }
+    }
+  }
+
+  /** The starts of the terms describe the first leader's log, so only the entries that the append shows are used. */
+  #addRivalAppend({ commit, entries, from, prev, term }: Append, line: number): void {
+    const committed = [prev, ...entries].findLast(({ index }) => index <= commit);
+    if (committed !== undefined && committed.index > (this.#rivalCommits.get(term)?.index ?? 0)) {
+      setBounded(this.#rivalCommits, term, { index: committed.index, term: committed.term, line, node: from });
+    }
+    const index = entries.find((entry) => entry.term === term)?.index ?? Infinity;
+    if (index >= (this.#rivalEntries.get(term)?.index ?? Infinity)) return;
+    setBounded(this.#rivalEntries, term, { index, term, line, node: from });
   }
 
   /** Null for the second leader of a term, which another rule reports. */

@@ -11,6 +11,7 @@ import {
   isMajority,
   linkFacts,
   nodeFacts,
+  type Observed,
   quorumSize,
   termFacts,
   updateLink,
@@ -23,7 +24,8 @@ import {
 import { isNewer, newerEntryHeld } from "./leader_logs.ts";
 import { type FoundViolation, violation } from "./violation.ts";
 
-export function checkVoteRequest(before: Evidence, { from, last, term, to }: RequestVote): CheckResult {
+export function checkVoteRequest(before: Evidence, message: RequestVote): CheckResult {
+  const { from, last, term, to } = message;
   const { assumptions, line } = before;
   const { voteRequests } = linkFacts(before, from, to);
   // After a crash, a node can campaign twice in one term. The voter may have answered the request with the newer log.
@@ -32,14 +34,7 @@ export function checkVoteRequest(before: Evidence, { from, last, term, to }: Req
     ? before
     : updateLink(before, from, to, { voteRequests: withRequest(voteRequests, { term, last, line }) });
   if (nodeFacts(evidence, from, term).campaign !== null) return [evidence, []];
-  const held = newerEntryHeld(evidence, from, term, last);
-  const lost = held === null ? [] : [
-    violation(
-      line,
-      { kind: "entry-lost", node: from, term, held, last },
-      [{ line: held.line, note: `node ${from} shows that it holds the entry` }],
-    ),
-  ];
+  const lost = findLostEntry(evidence, message);
   if (assumptions.restarted.includes(from)) {
     const isShorter = last.index < (nodeFacts(evidence, from, term).shortestLog?.index ?? Infinity);
     return [
@@ -56,6 +51,18 @@ export function checkVoteRequest(before: Evidence, { from, last, term, to }: Req
   return [after, [...twice, ...lost]];
 }
 
+/** Checks that a candidate still has the entries that it has shown. */
+export function findLostEntry(evidence: Evidence, { from, last, term }: RequestVote): readonly FoundViolation[] {
+  const held = newerEntryHeld(evidence, from, term, last);
+  return held === null ? [] : [
+    violation(
+      evidence.line,
+      { kind: "entry-lost", node: from, term, held, last },
+      [{ line: held.line, note: `node ${from} shows that it holds the entry` }],
+    ),
+  ];
+}
+
 export function checkGrantedVote(before: Evidence, { from, term, to }: Header): CheckResult {
   const { voteRequests } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, voteRequests, term).reduce(
@@ -67,17 +74,24 @@ export function checkGrantedVote(before: Evidence, { from, term, to }: Header): 
     return evidence.assumptions.exactTerms ? castVote(evidence, from, to, term) : [evidence, []];
   }
   const [after, twice] = castVote(evidence, from, to, request.term);
-  const held = after === evidence ? null : newerEntryHeld(evidence, from, request.term, request.last);
-  if (held === null) return [after, twice];
-  const stale = violation(
-    evidence.line,
-    { kind: "stale-vote", node: from, term: request.term, candidate: to, held, last: request.last },
-    [{ line: held.line, note: `node ${from} shows that it holds the entry` }, {
-      line: request.line,
-      note: `node ${to} requests the vote`,
-    }],
-  );
-  return [after, [...twice, stale]];
+  return [after, after === evidence ? twice : [...twice, ...findStaleVote(evidence, from, to, request)]];
+}
+
+/** Checks that the log in a granted `request` is at least as up to date as the voter's. */
+export function findStaleVote(
+  evidence: Evidence,
+  voter: NodeId,
+  candidate: NodeId,
+  request: Observed<Pick<RequestVote, "last" | "term">>,
+): readonly FoundViolation[] {
+  const { last, term } = request;
+  const held = newerEntryHeld(evidence, voter, term, last);
+  return held === null ? [] : [
+    violation(evidence.line, { kind: "stale-vote", node: voter, term, candidate, held, last }, [
+      { line: held.line, note: `node ${voter} shows that it holds the entry` },
+      { line: request.line, note: `node ${candidate} requests the vote` },
+    ]),
+  ];
 }
 
 /** Records that candidate `to` may count the vote of `from`. Unlike a spread, `concat` reserves no spare room. */
@@ -137,7 +151,7 @@ export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from
     );
   }
   const evidence = updateNode(before, from, term, { hasLed: true });
-  if (leader !== null) return [evidence, violations];
+  if (leader !== null) return [updateTerm(evidence, term, { hasTwoLeaders: true }), violations];
   return [
     updateTerm(evidence, term, {
       leader: { node: from, line },

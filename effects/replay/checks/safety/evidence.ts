@@ -75,6 +75,8 @@ export type Observed<A> = A & { readonly line: number };
 export interface TermFacts {
   /** The first node that acted as leader. */
   readonly leader: Observed<{ readonly node: NodeId }> | null;
+  /** Whether another node did too. The facts below then mix two logs, and show neither of them. */
+  readonly hasTwoLeaders: boolean;
   /** The entry that precedes the first entry of this term. */
   readonly base: Observed<EntryId> | null;
   /** The highest index that the leader is known to hold. */
@@ -124,6 +126,7 @@ export interface LinkFacts {
 
 const NO_TERM: TermFacts = {
   leader: null,
+  hasTwoLeaders: false,
   base: null,
   lastIndex: 0,
   entries: NO_ENTRY_FACTS,

@@ -84,7 +84,8 @@ function checkEntry(
   return [after, violations];
 }
 
-function differ(a: number | null, b: number | null): boolean {
+/** Whether two facts are both known, and different. */
+export function differ(a: number | null, b: number | null): boolean {
   return a !== null && b !== null && a !== b;
 }
 
@@ -150,7 +151,8 @@ function findUnreceived(evidence: Evidence, node: NodeId, last: EntryId): readon
   const snapshotIndex = lookup(evidence.snapshots, node) ?? 0;
   for (let end: EntryId | null = last; end !== null && end.term > 0;) {
     const term: number = end.term;
-    const { base, entries, leader } = termFacts(evidence, term);
+    const { base, entries, hasTwoLeaders, leader } = termFacts(evidence, term);
+    if (hasTwoLeaders) break;
     const { hasLed, verified, votesFrom } = nodeFacts(evidence, node, term);
     // A leader whose appends were all lost is visible only through the votes that it received.
     if (hasLed || (leader === null && votesFrom.length > 0) || end.index <= verified) break;
