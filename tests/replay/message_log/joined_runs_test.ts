@@ -1,7 +1,8 @@
 /** The logs of separate processes get the verdict of a shared log, and no correct run fails in any layout. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
+import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal } from "../../../core/mod.ts";
 import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
-import { checkLog, type LogReport, type LogViolation } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog, type LogReport, type LogViolation, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
 import { times } from "../../support/times.ts";
@@ -105,3 +106,26 @@ for (const [name, mistake] of Object.entries(MISTAKES)) {
     assertGreater(proved, 0, "the mistake must cause a violation in some run");
   });
 }
+
+Deno.test("a leader may crash before its write, and then campaign in a process whose whole log is lost", async () => {
+  const logs = [1, 2, 3].map(() => recordLog());
+  const nodes: Node[] = [1, 2, 3].map((id) => right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2, 3])));
+  const settle = (first: Message, disks: "working" | "hanging"): void => {
+    const queue: [NodeId, Message][] = [[1, first]];
+    for (const [id, message] of queue) {
+      const [after, outbox] = logs[id - 1].step(nodes[id - 1], message);
+      nodes[id - 1] = after;
+      for (const effect of outbox) {
+        if (effect.type === "Send") queue.push([effect.message.to, effect.message]);
+        if (effect.type !== "Persist" || disks === "hanging") continue;
+        for (const one of effect.then) queue.push(["to" in one ? one.to : id, one]);
+      }
+    }
+  };
+  settle({ type: "Campaign" }, "working");
+  const { index, term } = nodes[0].log.last;
+  settle({ type: "Propose", ticket: 1, entries: [proposal(new Uint8Array([1]))] }, "hanging");
+  logs[1].step(nodes[1], { type: "RequestVote", from: 1, to: 2, term: 2, last: { index, term }, transfer: false });
+  const reports = await assertPasses(new Map(logs.map((log, i) => [`node-${i + 1}`, log.text()])), "a correct run");
+  assertEquals(reports.map(({ skippedRules }) => skippedRules), [[]]);
+});

@@ -11,7 +11,7 @@ import { isNewer } from "./leader_logs.ts";
 import type { FoundViolation } from "./violation.ts";
 
 /** A vote request, and what had reached the voter in that term before it. The voter's own log shows that order. */
-type Request = Observed<RequestVote> & { readonly overwrites: Overwrites };
+type Request = Observed<RequestVote> & { readonly overwrites: Overwrites; readonly isUnconfirmed: boolean };
 
 /** A node campaigns before any append of that term reaches it. */
 const NO_OVERWRITES: Overwrites = { minPrevIndex: Infinity, gotSnapshot: false };
@@ -27,7 +27,9 @@ export class ElectionReview {
       const key = keyOf(message.from, message.to, message.term);
       // A vote may answer any copy of a request, so the newest log and the latest overwrites count.
       const known = this.#requests.get(key);
-      const request = known === undefined || isNewer(message.last, known.last) ? { ...message, line } : known;
+      const request = known === undefined || isNewer(message.last, known.last)
+        ? { ...message, isUnconfirmed, line }
+        : known;
       const { gotSnapshot, minPrevIndex } = nodeFacts(evidence, message.to, message.term);
       this.#requests.set(key, { ...request, overwrites: { gotSnapshot, minPrevIndex } });
     } else if (message.type === "RequestVoteResponse" && message.granted) {
@@ -42,12 +44,14 @@ export class ElectionReview {
     // The nodes run the reducer, which keeps the entries that agree with a snapshot.
     const evidence = { ...final, checksSnapshots: true };
     const ofCampaigns = [...this.#requests.values()].flatMap((request) => {
-      const { from, line, term } = request;
+      const { from, isUnconfirmed, line, term } = request;
+      // The lost steps may include a restart, at which a leader loses the entries that it has sent but not stored.
+      if (isUnconfirmed) return [];
       return findLostEntry(updateNode({ ...evidence, line }, from, term, NO_OVERWRITES), request);
     });
     const ofVotes = [...this.#votes.values()].flatMap(({ isUnconfirmed, line, request }) => {
       const { from: candidate, overwrites, term, to: voter } = request;
-      // The lost steps may include another leader's appends, or a second campaign of a restarted candidate.
+      // A lost vote may follow another leader's appends, or a second campaign of a restarted candidate.
       const hasRival = (termFacts(evidence, term).leader?.node ?? candidate) !== candidate;
       if (isUnconfirmed && (hasRival || evidence.assumptions.restarted.includes(candidate))) return [];
       return findStaleVote(updateNode({ ...evidence, line }, voter, term, overwrites), voter, candidate, request);

@@ -76,7 +76,7 @@ export interface TermFacts {
   /** The first node that acted as leader. */
   readonly leader: Observed<{ readonly node: NodeId }> | null;
   /** Whether another node did too. The facts below then mix two logs, and show neither of them. */
-  readonly hasTwoLeaders: boolean;
+  readonly hasTwoLeaders?: boolean;
   /** The entry that precedes the first entry of this term. */
   readonly base: Observed<EntryId> | null;
   /** The highest index that the leader is known to hold. */
