@@ -34,6 +34,7 @@ function build(): void {
   deno(...ROLLDOWN, "--config", "npm/rolldown.config.js");
   writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
   writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');
+  removeBundlerComments();
   addDeclarations();
   for (const path of [MODULES, `${MODULES}.tgz`]) rmSync(path, { recursive: true });
   // Help and errors suggest `deno task`, which works only in a clone.
@@ -72,6 +73,12 @@ function withoutRequire(text: string): string {
   const names = new Set([...text.matchAll(call)].map(([, name]) => name));
   const imports = [...names].map((name) => `import node_${name} from "node:${name}";\n`).join("");
   return imports + text.replace(/^.*_createRequire\b.*\n/gm, "").replace(call, "node_$1");
+}
+
+/** The ES modules keep the name of each source file. Hints for tree shaking are useless in a finished command. */
+function removeBundlerComments(): void {
+  for (const path of listFiles("dist/cjs", ".js")) edit(path, (text) => text.replaceAll(/^\/\/ [\w/]+\.js\n/gm, ""));
+  for (const path of listFiles("dist/command", ".js")) edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
 }
 
 /** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */
