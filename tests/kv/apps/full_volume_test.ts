@@ -119,6 +119,11 @@ test("whatever the WAL has taken on a full volume can be checkpointed", async ()
   assertEquals(await runOnSmallVolume(8, program, `${times(60, 20)}`), "done\n");
 });
 
+test("a delete waits for the space in the node's own WAL, but not for the space of another program", async () => {
+  const program = new URL("pinned_wal_program.ts", import.meta.url);
+  assertEquals(await runOnSmallVolume(32, program), "own WAL: deleted\nanother program: DiskFull\n");
+});
+
 test("deletes that free no page do not leave the reserve to the WAL", () =>
   withSmallVolumes(1, 32, async ({ cluster, shell }) => {
     const client = await connect(cluster, 1);

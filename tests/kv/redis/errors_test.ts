@@ -44,6 +44,12 @@ Deno.test("the reason for a rejection is reported on one line", async () => {
   assertEquals(await redis.ask("RAFT MEMBER ADD 4 a:1"), `-REJECTED InvalidRequest Node 4 is a member.${CLUE}\r\n`);
 });
 
+Deno.test("a full disk without an explanation has a complete error", async () => {
+  const redis = new TestClient();
+  redis.node.failure = O.some(rejection("DiskFull"));
+  assertEquals(await redis.ask("SET a 1"), `-DISKFULL not executed: a disk is nearly full.${CLUE}\r\n`);
+});
+
 Deno.test("a full disk has its own error code", async () => {
   const redis = new TestClient();
   redis.node.failure = O.some({ ...rejection("DiskFull"), message: "Node 2 has no room." });

@@ -24,6 +24,11 @@ export class WorkerClient {
     this.#terminate = startWorker(port2, (error) => this.#fail(`The SQLite worker failed: ${error.message}`));
   }
 
+  /** Whether a call awaits its reply. */
+  get isBusy(): boolean {
+    return this.#pending.length > 0;
+  }
+
   call<R extends WorkerRequest>(request: R, transfer: ArrayBuffer[] = []): Promise<ResultOf<R["type"]>> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     this.#port.postMessage(request, transfer);

@@ -20,8 +20,12 @@ export interface Obstacle {
 /** The key of the method of `Durability`. A symbol cannot collide with a user's field. */
 export const OBSTACLE: unique symbol = Symbol("raftfold.obstacle");
 
+/** The key of the method of `Durability` that says whether work in progress may hold disk space that it will return. */
+export const BORROWS_SPACE: unique symbol = Symbol("raftfold.borrowsSpace");
+
 interface ObstructedDurability extends Durability {
   readonly [OBSTACLE]?: () => Obstacle | null;
+  readonly [BORROWS_SPACE]?: () => boolean;
 }
 
 /** Returns null if nothing is known. A user's `Proxy` may throw on an unknown key, which must not stop the node. */
@@ -30,6 +34,15 @@ export function obstacleOf(durability: ObstructedDurability | undefined): Obstac
     return durability !== undefined && OBSTACLE in durability ? durability[OBSTACLE]?.() ?? null : null;
   } catch {
     return null;
+  }
+}
+
+/** Returns false if nothing is known. Like `obstacleOf`, it never throws. */
+export function borrowsSpace(durability: ObstructedDurability | undefined): boolean {
+  try {
+    return durability !== undefined && BORROWS_SPACE in durability && durability[BORROWS_SPACE]?.() === true;
+  } catch {
+    return false;
   }
 }
 

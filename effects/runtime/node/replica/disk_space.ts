@@ -34,7 +34,7 @@ import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.t
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
-import { obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
+import { borrowsSpace, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -136,8 +136,15 @@ export class DiskWatch {
   /** Whether this node's log can take `entries`. Writing them would otherwise stop the node. */
   logFits(entries: readonly Proposal[]): boolean {
     const end = this.#writtenBytes + sizeInLog(entries);
-    if (needsMeasurement(this.own, this.#headroom, end - this.#measuredBytes)) this.measure();
+    const bytes = end - this.#measuredBytes;
+    if (logFits(this.own, this.#headroom, bytes) && !needsMeasurement(this.own, this.#headroom, bytes)) return true;
+    this.measure(); // A refusal needs a new measurement too, because the space may have come back.
     return logFits(this.own, this.#headroom, end - this.#measuredBytes);
+  }
+
+  /** Whether the state machine is at work that may have taken the free space for a while. */
+  get isSpaceBorrowed(): boolean {
+    return borrowsSpace(this.#parts.machine.durability);
   }
 
   /** Whether a majority with ample room could take over from this node. */

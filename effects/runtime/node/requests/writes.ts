@@ -46,7 +46,7 @@ interface WritesParts<Command, Reply> extends NodeContext {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits">;
+  readonly disk: Pick<DiskWatch, "isDispensable" | "isSpaceBorrowed" | "logFits">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -230,8 +230,10 @@ export class Writes<Command, Reply> {
     const { disk, engine, stamping } = this.#parts;
     const all = current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries);
     if (!disk.logFits(all)) {
-      // A leader that others can replace is about to hand over, so its clients only have to wait.
-      for (const { report } of current) report(E.left(disk.isDispensable ? "TransferInProgress" : "DiskFull"));
+      // Clients only have to wait if another node is about to lead, or if the space is about to come back. Followers of
+      // every release retry after `TransferInProgress`, so it stands for both cases.
+      const reason = disk.isDispensable || disk.isSpaceBorrowed ? "TransferInProgress" : "DiskFull";
+      for (const { report } of current) report(E.left(reason));
       return;
     }
     engine.append(stamping.stamp(all), (result) => {
@@ -314,8 +316,10 @@ export class Writes<Command, Reply> {
     const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
     const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
     const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
+    const { rejected } = this.#parts.requests;
+    const message = reason === "DiskFull" ? LOG_IS_FULL : undefined;
     for (const pending of batch) {
-      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.requests.rejected(reason));
+      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(rejected(reason, message));
       else if (pending.waiter.waits) {
         pending.term = 0;
         this.#retrying.push(pending);
@@ -327,6 +331,9 @@ export class Writes<Command, Reply> {
 
 /** Keeps a forwarded batch well below the transport's message and queue limits. */
 const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+
+/** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
+const LOG_IS_FULL = "The leader's log has no room for the request. Free some space on its volume, or enlarge it.";
 
 /** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
