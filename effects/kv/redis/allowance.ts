@@ -2,7 +2,7 @@
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { supports } from "../../runtime/node/state/cluster_record.ts";
 import { TIGHTEST_DISK, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
-import { usableRoom } from "../../../core/disk/reserve.ts";
+import { roomAbove, usableRoom } from "../../../core/disk/reserve.ts";
 import type { DiskStatus, Status } from "../../runtime/node/contract/raft_node.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import type { SingleCommand } from "../machine/execute.ts";
@@ -22,6 +22,9 @@ const [WRITE_SHARE, MIN_WRITE_BYTES] = [1 / 4, 1 << 18];
 /** A script that cleans up may first have to write a flag. Scripts get this much more, down to this free space. */
 const [SMALL_GROWTH_BYTES, SMALL_GROWTH_RESERVE_SHARE] = [4 << 10, 1 / 8];
 
+/** The flush of a delete can take all free space for a moment, so scripts keep that amount for this long without room. */
+const SMALL_GROWTH_GRACE_MS = 5_000;
+
 /** The typed commands that can add far more than their own size. */
 const AMPLIFYING: ReadonlySet<string> = new Set(["Copy", "SetRange", "SetBit"]);
 
@@ -37,6 +40,8 @@ export class Allowances {
   readonly #status: () => Status & WithTightestDisk;
   readonly #time: Pick<Clock, "now">;
   #last: Disks = { checkedAt: -Infinity, isFull: false };
+  /** When the disk that limits writes was last seen with room for the small growth of scripts. */
+  #smallRoomAt = -Infinity;
 
   constructor(status: () => Status, time: Pick<Clock, "now">) {
     this.#status = status;
@@ -51,16 +56,16 @@ export class Allowances {
 
   /** Returns `call` with the restrictions that the disks require. */
   restrict(call: Call): Call {
-    const { isFull, tightest } = this.#disks;
+    const { checkedAt, isFull, tightest } = this.#disks;
     if ((!isFull && tightest === undefined) || RESTORING_CALLS.has(call.requests)) return call;
     const hasScript = call.requests.some(isScript);
     const flagged = isFull && hasScript ? { ...call, isDiskFull: true } : call;
     if (tightest === undefined) return flagged;
-    const { freeBytes, reserveBytes } = tightest;
+    const { freeBytes } = tightest;
     const growthBytes = Math.floor(Math.max(0, usableRoom(tightest)) * GROWTH_SHARE);
     const allowance = {
       growthBytes,
-      smallGrowthBytes: hasScript && freeBytes > reserveBytes * SMALL_GROWTH_RESERVE_SHARE ? SMALL_GROWTH_BYTES : 0,
+      smallGrowthBytes: hasScript && checkedAt < this.#smallRoomAt + SMALL_GROWTH_GRACE_MS ? SMALL_GROWTH_BYTES : 0,
       // The node rejects such a call unless it has room for the data that the call contains.
       prepaidBytes: diskUseOfCall(flagged) === "data" ? 2 * sizeOfCall(call) : 0,
       writeBytes: Math.floor(Math.max(MIN_WRITE_BYTES, freeBytes * WRITE_SHARE, growthBytes)),
@@ -74,6 +79,7 @@ export class Allowances {
     const { clusterVersion, diskFull, [TIGHTEST_DISK]: tightest } = this.#status();
     const isMeasured = supports(clusterVersion, "kvDiskAllowance") && (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
     const isFull = diskFull !== undefined && supports(clusterVersion, "kvFullDiskScripts");
+    if (roomAbove(SMALL_GROWTH_RESERVE_SHARE, tightest) > 0) this.#smallRoomAt = now;
     return this.#last = { checkedAt: now, isFull, tightest: isMeasured ? tightest : undefined };
   }
 }

@@ -78,6 +78,20 @@ Deno.test("deep in the reserve, a request passes unless it really adds data", as
   await setup.server.close();
 });
 
+Deno.test("a script may still set a flag while a flush has taken the free space, but not if it stays taken", async () => {
+  const setup = new Setup();
+  const client = await setup.connect();
+  const setFlag = (name: string) =>
+    ask(client, script(`redis.call('del', 'a') return redis.call('set', '${name}', 1)`));
+  fillDisk(setup, 0.9e6);
+  assertEquals(await ask(client, "DEL a\n"), ":0");
+  fillDisk(setup, 0);
+  assertEquals(await setFlag("first"), "+OK");
+  setup.clock.time += 5_000;
+  assertMatch(await setFlag("second"), /^-DISKFULL/);
+  await setup.server.close();
+});
+
 async function withTokens(readPassword = (): O.Option<string> => O.some("r")) {
   const setup = new Setup({ password: () => O.some("w"), readPassword, limits: { maxCursors: 1 } });
   setup.node.about = { clusterVersion: 5 };
