@@ -255,11 +255,26 @@ interface ParsedFiles {
  */
 function* parseTogether(fileNames: readonly string[], maxPayloadBytes?: number): Generator<FilePass, ParsedFiles> {
   const lenient = yield* parseFiles(fileNames, false, maxPayloadBytes);
-  if (fileNames.length === 1 || !lenient.files.some((file) => isNative(file) && !isRecorded(file))) return lenient;
+  if (fileNames.length === 1 || !(yield* hasAmbiguousFile(lenient.files))) return lenient;
   const strict = yield* parseFiles(fileNames, true, maxPayloadBytes);
   const runs = runsOf(strict.files);
   const isCluster = strict.empty.length > 0 ? allowsEmptyFiles(strict.files, runs) : runs.some((run) => run.length > 1);
   return isCluster ? strict : lenient;
+}
+
+/** Whether a file counts as native only because remarks and quoted ids are allowed. */
+function* hasAmbiguousFile(files: readonly ParsedFile[]): Generator<FilePass, boolean> {
+  for (const { index, name } of files.filter((file) => isNative(file) && !isRecorded(file))) {
+    try {
+      if ((yield* readerFor(name, index, new NodeNames(), new StatedLogs(), true)) instanceof ForeignReader) {
+        return true;
+      }
+    } catch (error) {
+      if (error instanceof NoMessages) return true;
+      throw error;
+    }
+  }
+  return false;
 }
 
 /** Among the logs of a cluster's nodes, that of a node that received nothing has no messages. */
@@ -278,7 +293,8 @@ function* parseFiles(
   const empty: EmptyFile[] = [];
   for (const [index, name] of fileNames.entries()) {
     try {
-      files.push(yield* parseFile(name, index, names, statedLogs, isStrict, maxPayloadBytes));
+      const reader = yield* readerFor(name, index, names, statedLogs, isStrict);
+      files.push(yield* parseWith(reader, name, index, names, maxPayloadBytes));
     } catch (error) {
       if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
       empty.push({ name, error });
@@ -288,20 +304,19 @@ function* parseFiles(
   return { files, empty, names };
 }
 
-function* parseFile(
+function* readerFor(
   name: string,
   index: number,
   names: NodeNames,
   statedLogs: StatedLogs,
   isStrict: boolean,
-  maxPayloadBytes?: number,
-): Generator<FilePass, ParsedFile> {
+): Generator<FilePass, EventReader> {
   const choice = chooseReader(name, names, statedLogs, isStrict);
   let next = choice.next();
   for (; !next.done; next = choice.next()) {
     yield { file: index, decoding: next.value.isStrict ? STRICT : LENIENT, take: next.value.take };
   }
-  return yield* parseWith(next.value, name, index, names, maxPayloadBytes);
+  return next.value;
 }
 
 function* parseWith(

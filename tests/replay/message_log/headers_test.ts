@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 
@@ -60,6 +61,23 @@ describe("a header", () => {
     for (const edited of [["raftfold: test elects", ...lines], lines.map((line) => `node-1 | ${line}`)]) {
       assertStringIncludes(right(checkLog(edited)).notes.join(), "has the header of recordLog, but other text");
     }
+  });
+
+  it("that leaves no doubt does not cause the files beside it to be parsed again", async () => {
+    const recorded = ['{"version":"1.7","nodes":[1,2,3],"disk":"logged"}', campaign(1)];
+    const passesBeside = async (...others: readonly (readonly string[])[]): Promise<number> => {
+      let passes = 0;
+      const open = (): readonly string[][] => {
+        passes++;
+        return [recorded];
+      };
+      await replayLogs([
+        { name: "recorded", open },
+        ...others.map((lines) => ({ name: "other", open: () => [lines] })),
+      ]);
+      return passes;
+    };
+    assertEquals(await passesBeside(['{"nodes":[1,2,3]}', campaign(1)]), await passesBeside());
   });
 
   it("is not a line in which another implementation lists its nodes", () => {
