@@ -6,7 +6,7 @@ import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { IS_UNLINKED, isUnlinked } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
-import { BORROWS_SPACE, borrowsSpace, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
+import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { CommandEngine } from "../engine/engine.ts";
@@ -152,7 +152,7 @@ export function kvStateMachine(
       size: durability.size?.bind(durability),
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
       ...{ [IS_UNLINKED]: () => isUnlinked(durability) },
-      ...{ [OBSTACLE]: () => obstacleOf(durability), [BORROWS_SPACE]: () => borrowsSpace(durability) },
+      ...{ [OBSTACLE]: () => obstacleOf(durability), [BORROWED_BYTES]: () => borrowedBytes(durability) },
       ...discard && { [DISCARD_STATE]: async () => await scheduler.run(replaceState(discard)) },
     },
   };

@@ -22,7 +22,7 @@ const [WRITE_SHARE, MIN_WRITE_BYTES] = [1 / 4, 1 << 18];
 /** A script that cleans up may first have to write a flag. Scripts get this much more, down to this free space. */
 const [SMALL_GROWTH_BYTES, SMALL_GROWTH_RESERVE_SHARE] = [4 << 10, 1 / 8];
 
-/** The flush of a delete can take all free space for a moment, so scripts keep that amount for this long without room. */
+/** How long small growth stays allowed below that mark. The flush of a delete can take all free space for a moment. */
 const SMALL_GROWTH_GRACE_MS = 5_000;
 
 /** The typed commands that can add far more than their own size. */

@@ -23,7 +23,7 @@ import {
 } from "../../runtime/node/contract/state_machine.ts";
 import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
-import { BORROWS_SPACE, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
+import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
@@ -140,7 +140,7 @@ class OpenSqliteStore implements SqliteStore {
       sync: () => this.#sync(),
       size: () => this.#status.fileBytes,
       ...{ [DISCARD_STATE]: () => this.#discard(), [IS_UNLINKED]: () => this.#reader.isUnlinked },
-      ...{ [OBSTACLE]: () => this.#obstacle(), [BORROWS_SPACE]: () => this.#borrowsSpace() },
+      ...{ [OBSTACLE]: () => this.#obstacle(), [BORROWED_BYTES]: () => this.#borrowedBytes() },
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,
@@ -388,8 +388,9 @@ class OpenSqliteStore implements SqliteStore {
    * A transaction can take the whole volume before it is rolled back or checkpointed, and a snapshot keeps the WAL until
    * it ends. A flush that waits for another program leaves the worker idle between its attempts.
    */
-  #borrowsSpace(): boolean {
-    return this.#worker.isBusy || this.#status.checkpointObstacle === "snapshot";
+  #borrowedBytes(): number {
+    if (this.#queue.isWriting && this.#worker.isBusy) return Infinity;
+    return this.#status.checkpointObstacle === "snapshot" ? this.#status.logBytes : 0;
   }
 
   async #vacuumStep(): Promise<boolean> {

@@ -121,7 +121,10 @@ test("whatever the WAL has taken on a full volume can be checkpointed", async ()
 
 test("a delete waits for the space in the node's own WAL, but not for the space of another program", async () => {
   const program = new URL("pinned_wal_program.ts", import.meta.url);
-  assertEquals(await runOnSmallVolume(32, program), "own WAL: deleted\nanother program: DiskFull\n");
+  assertEquals(
+    await runOnSmallVolume(32, program),
+    "during the snapshot: waits\nafter it: deleted\nanother program: DiskFull\n",
+  );
 });
 
 test("deletes that free no page do not leave the reserve to the WAL", () =>

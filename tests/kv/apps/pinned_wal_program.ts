@@ -1,5 +1,5 @@
 // Deletes keys on the small volume at `Deno.args[0]` while a snapshot keeps a WAL that has taken the free space, and
-// again after another program has taken it. Prints both outcomes.
+// again after another program has taken it. Prints the outcomes.
 import * as E from "fp-ts/lib/Either.js";
 import { fileStorage, startNode, tcpTransport } from "../../../mod.ts";
 import { kvStateMachine, sqliteStore } from "../../../effects/kv/mod.ts";
@@ -26,32 +26,31 @@ function fillVolume(freeBytes: number): void {
   Deno.writeFileSync(`${volume}/other`, new Uint8Array(size), { append: true });
 }
 
-/** Sends a delete of about `kib`, which is more than the log has preallocated. */
+/** Sends a delete whose log entry takes about `kib`. */
 async function remove(kib: number): Promise<string> {
   const keys = Array.from({ length: kib }, (_, i) => bytes(`${i}`.padEnd(1_024)));
   const result = await node.propose({ type: "Delete", cf: "default", keys }, patient);
   return E.isRight(result) ? "deleted" : result.left.type === "Rejected" ? result.left.reason : result.left.type;
 }
 
-async function write(filler: number): Promise<void> {
-  const pairs = Array.from(
-    { length: 500 },
-    (_, i) => ({ key: bytes(`${i}`), value: new Uint8Array(4e3).fill(filler) }),
-  );
-  right(await node.propose({ type: "SetMany", cf: "default", pairs }, patient));
+/** Rewrites 3 MB with short commands, so that compacting the log can free next to nothing. */
+async function write(round: number): Promise<void> {
+  for (let i = 0; i < 6; i++) {
+    const pair = { key: bytes(`${i}`), value: bytes("v") };
+    right(await node.propose({ type: "SetRange", cf: "default", offset: 500_000 + round, ...pair }, patient));
+  }
   await store.durability.sync();
 }
 
 await write(1);
+await write(2); // From now on, a checkpoint needs no room for the database to grow.
 const snapshot = store.snapshot()[Symbol.asyncIterator]();
-await write(2);
-await node.compact();
-await wait(1_000, systemClock);
+await write(3);
 fillVolume(1 << 15);
-const waiting = remove(200);
-await wait(1_000, systemClock);
+const waiting = remove(500);
+console.log(`during the snapshot: ${await Promise.race([waiting, wait(1_000, systemClock).then(() => "waits")])}`);
 await snapshot.return?.();
-console.log(`own WAL: ${await waiting}`);
+console.log(`after it: ${await waiting}`);
 
 fillVolume(1 << 15);
 console.log(`another program: ${await remove(6_000)}`); // More than the log and the WAL could ever return.

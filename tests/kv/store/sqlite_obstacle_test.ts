@@ -4,7 +4,7 @@ import { DatabaseSync } from "node:sqlite";
 import { assertEquals, assertGreater } from "@std/assert";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { borrowsSpace, obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
+import { borrowedBytes, obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
@@ -42,22 +42,24 @@ test("a flush waits for another connection's write lock", () =>
   }));
 
 test("a store borrows space during a flush, and while a snapshot keeps its WAL", () =>
-  withSqlite({}, async (store) => {
-    const borrowsDuringAndAfterFlush = async (index: number): Promise<readonly boolean[]> => {
+  withSqlite({}, async (store, folder) => {
+    const borrowsDuringAndAfterFlush = async (index: number): Promise<readonly number[]> => {
       store.put("default", bytes("key"), bytes(`${index}`));
       await store.commit(index, []);
       const synced = store.durability.sync();
-      const during = borrowsSpace(store.durability);
+      const during = borrowedBytes(store.durability);
       await synced;
-      return [during, borrowsSpace(store.durability)];
+      return [during, borrowedBytes(store.durability)];
     };
     // The snapshot must have more chunks than it prefetches.
     for (let i = 0; i < 4; i++) store.put("default", bytes(`${i}`), new Uint8Array(1 << 20));
-    assertEquals(await borrowsDuringAndAfterFlush(1), [true, false]);
+    assertEquals(await borrowsDuringAndAfterFlush(1), [Infinity, 0]);
     const snapshot = store.snapshot()[Symbol.asyncIterator]();
-    assertEquals(await borrowsDuringAndAfterFlush(2), [true, true]);
+    const [, pinnedBytes] = await borrowsDuringAndAfterFlush(2);
+    assertGreater(pinnedBytes, 0);
+    assertEquals(pinnedBytes <= fs.statSync(`${folder}/pairs-1.db-wal`).size, true);
     await snapshot.return?.();
-    await waitFor("the checkpoint", () => !borrowsSpace(store.durability));
+    await waitFor("the checkpoint", () => borrowedBytes(store.durability) === 0);
   }));
 
 test("a commit at a quota changes nothing, and succeeds once the quota is raised", () => {

@@ -45,6 +45,11 @@ export class SqliteWriteQueue {
     return this.#memtables.current.isEmpty && this.#steps.length === 0;
   }
 
+  /** Whether a flush or a job is running. */
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
   /** Runs `work` when the database holds exactly the batches committed so far. */
   now<A>(work: () => A | Promise<A>): Promise<A> {
     const jobs: Job[] = [];

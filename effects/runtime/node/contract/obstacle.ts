@@ -20,12 +20,12 @@ export interface Obstacle {
 /** The key of the method of `Durability`. A symbol cannot collide with a user's field. */
 export const OBSTACLE: unique symbol = Symbol("raftfold.obstacle");
 
-/** The key of the method of `Durability` that says whether work in progress may hold disk space that it will return. */
-export const BORROWS_SPACE: unique symbol = Symbol("raftfold.borrowsSpace");
+/** The key of the method of `Durability` that reports the most disk space that work in progress may return. */
+export const BORROWED_BYTES: unique symbol = Symbol("raftfold.borrowedBytes");
 
 interface ObstructedDurability extends Durability {
   readonly [OBSTACLE]?: () => Obstacle | null;
-  readonly [BORROWS_SPACE]?: () => boolean;
+  readonly [BORROWED_BYTES]?: () => number;
 }
 
 /** Returns null if nothing is known. A user's `Proxy` may throw on an unknown key, which must not stop the node. */
@@ -37,12 +37,12 @@ export function obstacleOf(durability: ObstructedDurability | undefined): Obstac
   }
 }
 
-/** Returns false if nothing is known. Like `obstacleOf`, it never throws. */
-export function borrowsSpace(durability: ObstructedDurability | undefined): boolean {
+/** Returns 0 if nothing is known. Like `obstacleOf`, it never throws. */
+export function borrowedBytes(durability: ObstructedDurability | undefined): number {
   try {
-    return durability !== undefined && BORROWS_SPACE in durability && durability[BORROWS_SPACE]?.() === true;
+    return durability !== undefined && BORROWED_BYTES in durability ? durability[BORROWED_BYTES]?.() ?? 0 : 0;
   } catch {
-    return false;
+    return 0;
   }
 }
 

@@ -34,7 +34,7 @@ import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.t
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
-import { borrowsSpace, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
+import { borrowedBytes, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -142,9 +142,9 @@ export class DiskWatch {
     return logFits(this.own, this.#headroom, end - this.#measuredBytes);
   }
 
-  /** Whether the state machine is at work that may have taken the free space for a while. */
-  get isSpaceBorrowed(): boolean {
-    return borrowsSpace(this.#parts.machine.durability);
+  /** Whether entries that `logFits` has just refused may fit once the state machine returns the space it has borrowed. */
+  logMayFitSoon(entries: readonly Proposal[]): boolean {
+    return logFits(this.own, this.#headroom + borrowedBytes(this.#parts.machine.durability), sizeInLog(entries));
   }
 
   /** Whether a majority with ample room could take over from this node. */

@@ -151,12 +151,14 @@ export class WriteQueue<Command, Reply> {
     return waiter.answered;
   }
 
-  /** Dequeues up to `maxBytes` of proposals, but at least one, for submission in `term`. */
-  take(term: number, maxBytes = Infinity): readonly PendingProposal<Reply>[] {
+  /** Dequeues up to `maxCount` proposals and `maxBytes`, but at least one, for submission in `term`. */
+  take(term: number, maxBytes = Infinity, maxCount = Infinity): readonly PendingProposal<Reply>[] {
     this.#merger?.seal();
     const waiting = this.#entries.filter(({ waiter }) => waiter.waits);
     let bytes = 0;
-    const end = waiting.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > maxBytes && i > 0);
+    const end = waiting.findIndex(({ proposal }, i) =>
+      i >= maxCount || ((bytes += proposal.data.length) > maxBytes && i > 0)
+    );
     this.#replace(end < 0 ? [] : waiting.splice(end));
     for (const pending of waiting) pending.term = term;
     return waiting;
@@ -168,10 +170,10 @@ export class WriteQueue<Command, Reply> {
   }
 
   /** Rejects the proposals whose deadline is at or before `now`. */
-  expire(now: number, reason: WhyRejected): void {
+  expire(now: number, reason: WhyRejected, message?: string): void {
     this.#merger?.seal();
     for (const { waiter } of this.#entries) {
-      if (waiter.deadline <= now) waiter.reject(this.#parts.requests.rejected(reason));
+      if (waiter.deadline <= now) waiter.reject(this.#parts.requests.rejected(reason, message));
     }
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }

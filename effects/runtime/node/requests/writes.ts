@@ -46,7 +46,7 @@ interface WritesParts<Command, Reply> extends NodeContext {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "isDispensable" | "isSpaceBorrowed" | "logFits">;
+  readonly disk: Pick<DiskWatch, "full" | "isDispensable" | "logFits" | "logMayFitSoon">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -72,6 +72,8 @@ export class Writes<Command, Reply> {
   readonly #received: Submission[] = [];
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
+  /** The latest batch, if the leader has deferred it for lack of disk space. */
+  #awaitingSpace: Batch<Reply> = [];
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
@@ -105,7 +107,7 @@ export class Writes<Command, Reply> {
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, persistence, queue } = this.#parts;
+    const { engine: { node }, persistence } = this.#parts;
     if (!this.hasQueued) return;
     if (node.role === "leader" && this.#window.isClosed()) return;
     const submissions = this.#received.splice(0);
@@ -114,7 +116,7 @@ export class Writes<Command, Reply> {
       // Only one batch is in flight, so that batches cannot be reordered.
       if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
     } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
-      const batch = queue.take(node.term);
+      const batch = this.#takeBatch();
       const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
       if (batch.length > 0) {
         submissions.push({ entries: batch.map(({ proposal }) => proposal), term: node.term, report });
@@ -173,7 +175,9 @@ export class Writes<Command, Reply> {
     this.requeueRetries();
     const { engine, queue } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
-    if (!queue.isEmpty) {
+    if (this.#countAwaitingSpace() > 0 && this.#isLeaderFull()) {
+      queue.expire(now, "DiskFull", LOG_IS_FULL);
+    } else if (!queue.isEmpty) {
       const lead = leaderOf(engine.node);
       // Report `NoLeader` only if the proposals were not simply queued behind another batch.
       const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
@@ -232,7 +236,7 @@ export class Writes<Command, Reply> {
     if (!disk.logFits(all)) {
       // Clients only have to wait if another node is about to lead, or if the space is about to come back. Followers of
       // every release retry after `TransferInProgress`, so it stands for both cases.
-      const reason = disk.isDispensable || disk.isSpaceBorrowed ? "TransferInProgress" : "DiskFull";
+      const reason = disk.isDispensable || disk.logMayFitSoon(all) ? "TransferInProgress" : "DiskFull";
       for (const { report } of current) report(E.left(reason));
       return;
     }
@@ -246,10 +250,25 @@ export class Writes<Command, Reply> {
     });
   }
 
+  /** A batch that awaits space is submitted alone. It may never fit, and later proposals must not fail with it. */
+  #takeBatch(maxBytes = Infinity): Batch<Reply> {
+    const { engine, queue } = this.#parts;
+    return queue.take(engine.node.term, maxBytes, this.#countAwaitingSpace() || Infinity);
+  }
+
+  #countAwaitingSpace(): number {
+    return this.#awaitingSpace.filter(({ waiter }) => waiter.waits).length;
+  }
+
+  #isLeaderFull(): boolean {
+    const { disk, engine: { node: { lead } } } = this.#parts;
+    return O.isSome(lead) && disk.full.includes(lead.value);
+  }
+
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
   #takeForwardable(): Batch<Reply> {
-    const { engine, queue, requests: { rejected } } = this.#parts;
-    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
+    const { rejected } = this.#parts.requests;
+    const taken = this.#takeBatch(MAX_FORWARDED_BYTES);
     for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
     return taken.filter(({ proposal }) => !isConfChange(proposal));
   }
@@ -290,11 +309,13 @@ export class Writes<Command, Reply> {
 
   /** Handles the leader's response to a batch, or the lack of one. */
   #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
+    this.#awaitingSpace = [];
     if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
     if (O.isNone(result)) {
       const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
       for (const { waiter } of batch) waiter.reject(error);
     } else if (E.isLeft(result.value)) {
+      if (result.value.left === "TransferInProgress" && this.#isLeaderFull()) this.#awaitingSpace = batch;
       this.#scheduleRetry(batch, result.value.left);
     } else {
       const { index, term } = result.value.right;

@@ -5,7 +5,7 @@ import { StoreFailure } from "../../../../effects/kv/store/store.ts";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
-import { BORROWS_SPACE, OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
+import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
 import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import { copyOnWriteSystem, spaceOf } from "../../../../effects/runtime/disk/volume.ts";
@@ -312,18 +312,18 @@ describe("a cluster on small disks", () => {
     assertEquals(await Promise.race([cluster.node(1).stopped, "runs"]), "runs");
   });
 
-  /** Takes all free space of the leader, which its only peer cannot replace, and lets the leader measure that. */
-  async function exhaustLeader(isBorrowed: () => boolean): Promise<void> {
+  /** Takes all free space of the leader, which its only peer cannot replace, and lets both nodes learn of that. */
+  async function exhaustLeader(borrowedBytes: () => number): Promise<void> {
     await setUp(CAPACITY, CAPACITY);
     await cluster.counts(2, right(await add(3)));
-    Object.assign(machines[1].durability, { [BORROWS_SPACE]: isBorrowed });
+    Object.assign(machines[1].durability, { [BORROWED_BYTES]: borrowedBytes });
     disks[1].open("other", { create: true }).truncate(disks[1].space!("data")!.freeBytes);
-    await cluster.clock.advance(200);
+    await cluster.clock.advance(1_500);
   }
 
   for (const [role, id] of [["leader", 1], ["follower", 2]] as const) {
     it(`deletes on the ${role} wait in order for the space that the leader's state machine has borrowed`, async () => {
-      await exhaustLeader(() => true);
+      await exhaustLeader(() => PIECE);
       const first = cluster.node(id).propose(-1);
       await cluster.clock.advance(300);
       const second = cluster.node(id).propose(-2);
@@ -334,24 +334,38 @@ describe("a cluster on small disks", () => {
     });
 
     it(`a delete on the ${role} is rejected with its cause if the space does not come back`, async () => {
-      let isBorrowed = true;
-      await exhaustLeader(() => isBorrowed);
-      const result = cluster.node(id).propose(-1);
+      let borrowed = PIECE;
+      await exhaustLeader(() => borrowed);
+      const result = cluster.node(id).propose(-1, { timeoutMs: 600_000 });
       await cluster.clock.advance(300);
-      isBorrowed = false;
-      assertMatch(JSON.stringify(left(await cluster.waitFor(result))), /"DiskFull".*The leader's log has no room/);
+      borrowed = 100; // too little
+      await cluster.clock.advance(300);
+      assertMatch(JSON.stringify(await Promise.race([result, "waits"])), /"DiskFull".*The leader's log has no room/);
+    });
+
+    it(`a delete on the ${role} that waits until its deadline names the disk, and is never executed`, async () => {
+      await exhaustLeader(() => PIECE);
+      assertMatch(JSON.stringify(left(await add(-1, id))), /"DiskFull".*The leader's log has no room/);
+      disks[1].remove("other");
+      assertEquals(await add(0), E.right(3));
+    });
+
+    it(`a delete on the ${role} does not fail with a larger one that has waited before it`, async () => {
+      let borrowed = Infinity;
+      await exhaustLeader(() => borrowed);
+      machines[id].codec.command.encode = (by) => new TextEncoder().encode(`${by}`.padEnd(by === -2 ? CAPACITY : 0));
+      const large = cluster.node(id).propose(-2);
+      await cluster.clock.advance(300);
+      const small = cluster.node(id).propose(-1);
+      await cluster.clock.advance(300);
+      disks[1].remove("other");
+      borrowed = 0;
+      assertEquals([E.isLeft(await cluster.waitFor(large)), await cluster.waitFor(small)], [true, E.right(2)]);
     });
   }
 
-  it("a delete that waits for borrowed space until its deadline is never executed", async () => {
-    await exhaustLeader(() => true);
-    assertEquals(left(await add(-1)).type, "Rejected");
-    disks[1].remove("other");
-    assertEquals(await add(0), E.right(3));
-  });
-
   it("rejects no delete because of an outdated measurement", async () => {
-    await exhaustLeader(() => false);
+    await exhaustLeader(() => 0);
     disks[1].remove("other");
     assertEquals(await add(-1), E.right(2));
   });
