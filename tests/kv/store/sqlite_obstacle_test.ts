@@ -1,7 +1,7 @@
 // A SQLite store that another connection or a quota obstructs. `life_test.ts` has real full volumes.
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { borrowedBytes, obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
@@ -57,7 +57,7 @@ test("a store borrows space during a flush, and while a snapshot keeps its WAL",
     const snapshot = store.snapshot()[Symbol.asyncIterator]();
     const [, pinnedBytes] = await borrowsDuringAndAfterFlush(2);
     assertGreater(pinnedBytes, 0);
-    assertEquals(pinnedBytes <= fs.statSync(`${folder}/pairs-1.db-wal`).size, true);
+    assertLessOrEqual(pinnedBytes, fs.statSync(`${folder}/pairs-1.db-wal`).size);
     await snapshot.return?.();
     await waitFor("the checkpoint", () => borrowedBytes(store.durability) === 0);
   }));
