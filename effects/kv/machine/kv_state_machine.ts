@@ -1,6 +1,6 @@
 // RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
 import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
 import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
@@ -191,6 +191,7 @@ export class ReadThrottle {
   #endedAt = 0;
   /** Reads deferred to a later turn, in order. */
   #waiting: (() => void)[] = [];
+  #cancelPause: Cancel | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -212,7 +213,10 @@ export class ReadThrottle {
   ended(began: number): void {
     this.#endedAt = this.#clock.now();
     this.#ms += this.#endedAt - began;
-    if (this.#waiting.length > 0 && this.#ms < BURST_MS) this.#waiting.shift()?.();
+    if (this.#waiting.length === 0 || this.#ms >= BURST_MS) return;
+    this.#waiting.shift()?.();
+    // A timer that outlasts the last read would count as a leak in a program's tests.
+    if (this.#waiting.length === 0) this.#cancelPause?.();
   }
 
   /** Runs `read` as soon as the budget allows. */
@@ -232,7 +236,7 @@ export class ReadThrottle {
 
   /** `soon` is not enough: while immediates are pending, Deno polls sockets only every 61 turns. */
   #pause(): void {
-    this.#clock.after(1, () => {
+    this.#cancelPause = this.#clock.after(1, () => {
       this.#ms = 0;
       this.#waiting.shift()?.();
       if (this.#waiting.length > 0) this.#pause();

@@ -10,8 +10,11 @@ class Turns implements Clock {
   now = (): number => this.time;
   after = (_: number, callback: () => void): () => void => {
     this.#next.push(callback);
-    return () => {};
+    return () => void (this.#next = this.#next.filter((other) => other !== callback));
   };
+  get timers(): number {
+    return this.#next.length;
+  }
   soon = (callback: () => void): void => void this.#next.push(callback);
   async turn(): Promise<void> {
     for (const callback of this.#next.splice(0)) callback();
@@ -56,4 +59,18 @@ Deno.test("a deferred read that fails rejects its caller and does not block the 
   await clock.turn();
   await failed;
   assertEquals(await next, "next");
+});
+
+Deno.test("no timer outlasts the last deferred read", async () => {
+  for (const ms of [0, 1, 2, 5]) {
+    for (let count = 1; count <= 6; count++) {
+      const clock = new Turns();
+      const reads = new ReadThrottle(clock);
+      let done = 0;
+      reads.run(() => clock.time += 5);
+      for (let i = 0; i < count; i++) reads.run(() => clock.time += ms).then(() => done++);
+      for (let turn = 0; turn < count && done < count; turn++) await clock.turn();
+      assertEquals([done, clock.timers], [count, 0], `${count} reads of ${ms} ms`);
+    }
+  }
 });
