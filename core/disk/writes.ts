@@ -68,6 +68,42 @@ export function logFits(disk: Volume | undefined, headroom: number, bytes: numbe
   return bytes + LOG_SLACK_BYTES <= (disk?.freeBytes ?? Infinity) + headroom;
 }
 
+/** What a leader does with a write while its log is short of room. */
+export type LogOutcome = "append" | "wait" | "reject";
+
+/**
+ * Decides on writes of the given sizes that do not fit into the log together. A write that fits is appended at once. Any
+ * other write waits if the space that the state machine has borrowed would be enough. It is rejected instead if a later
+ * write is appended, because writes must take effect in order.
+ */
+export function rationLog(
+  disk: Volume | undefined,
+  headroom: number,
+  borrowedBytes: number,
+  sizes: readonly number[],
+): readonly LogOutcome[] {
+  let appendedBytes = 0;
+  const outcomes = sizes.map((bytes): LogOutcome => {
+    if (!logFits(disk, headroom + borrowedBytes, appendedBytes + bytes)) return "reject";
+    if (!logFits(disk, headroom, appendedBytes + bytes)) return "wait";
+    appendedBytes += bytes;
+    return "append";
+  });
+  const lastAppended = outcomes.lastIndexOf("append");
+  return outcomes.map((outcome, i) => outcome === "wait" && i < lastAppended ? "reject" : outcome);
+}
+
+/** A follower does not know whether the leader's space will come back, so it repeats a write only for this long. */
+const MAX_REPEAT_MS = 10_000;
+
+/**
+ * Whether a follower repeats a write for which the leader's log had no room. It stops halfway to the deadline, because
+ * an attempt that is in flight at the deadline would turn a definite rejection into an unknown outcome.
+ */
+export function repeatsForSpace(waitedMs: number, remainingMs: number): boolean {
+  return waitedMs < Math.min(remainingMs, MAX_REPEAT_MS);
+}
+
 /**
  * Whether a follower takes entries that fit into its log. Rejecting writes does not protect a node that the cluster can do
  * without. But all volumes may be equally full, and a voter that lags a little must receive the deletes that free them.

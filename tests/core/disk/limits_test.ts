@@ -19,6 +19,8 @@ import {
   logFits,
   needsMeasurement,
   nextMeasurement,
+  rationLog,
+  repeatsForSpace,
   sizeInLog,
   takesEntries,
 } from "../../../core/disk/writes.ts";
@@ -53,6 +55,8 @@ const LIMITS: Readonly<Record<string, readonly [max: number, holds: (n: number) 
   "a log entry counts twice against half of the free space": [99_995, (n) => fits(400_000, "log", n)],
   "the log always has 64 KiB": [32_763, (n) => fits(0, "log", n)],
   "entries leave 4 KiB of the log": [1_904, (n) => logFits(volume(5_000), 1_000, n)],
+  "a follower repeats a write for half of its timeout": [2_499, (n) => repeatsForSpace(n, 5_000 - n)],
+  "and for at most ten seconds": [9_999, (n) => repeatsForSpace(n, Infinity)],
   "16 KiB are appended without a measurement": [12_288, (n) => !needsMeasurement(undefined, 0, n)],
   "so is the headroom": [95_904, (n) => !needsMeasurement(volume(0), 100_000, n)],
   "another program can fill 1,250 MiB unnoticed": [1_250 * MIB - 1, (n) => needsMeasurement(volume(n), 0, MIB)],
@@ -109,6 +113,17 @@ describe("The limits of a disk", () => {
   it("an idle volume is measured before another program could reach the reserve, and every five seconds", () => {
     const times = [1, 1_249, 1_251].map((mib) => nextMeasurement(volume(1_600 + mib * MIB), 100));
     assertEquals(times, [104, 5_096, 5_100]);
+  });
+
+  it("a log that is short of room takes the writes that fit, and lets only later ones wait", () => {
+    // The log has room for 100 bytes, and the state machine has borrowed 50.
+    const rows = [
+      [[60, 40, 1], "append append wait"],
+      [[150, 151, 101], "wait reject wait"],
+      [[60, 91, 90], "append reject wait"],
+      [[101, 10, 101], "reject append wait"],
+    ] as const;
+    for (const [sizes, expected] of rows) assertEquals(rationLog(volume(4_096), 100, 50, sizes).join(" "), expected);
   });
 
   it("an entry takes 32 bytes besides its data", () => {

@@ -21,8 +21,10 @@ import {
   commandFits,
   type DiskUse,
   logFits,
+  type LogOutcome,
   needsMeasurement,
   nextMeasurement,
+  rationLog,
   sizeInLog,
   takesEntries,
 } from "../../../../core/disk/writes.ts";
@@ -142,9 +144,9 @@ export class DiskWatch {
     return logFits(this.own, this.#headroom, end - this.#measuredBytes);
   }
 
-  /** Whether entries that `logFits` has just refused may fit once the state machine returns the space it has borrowed. */
-  logMayFitSoon(entries: readonly Proposal[]): boolean {
-    return logFits(this.own, this.#headroom + borrowedBytes(this.#parts.machine.durability), sizeInLog(entries));
+  /** Returns the outcome of each part of a batch that `logFits` has just measured the disk for, and refused. */
+  rationLog(parts: readonly (readonly Proposal[])[]): readonly LogOutcome[] {
+    return rationLog(this.own, this.#headroom, borrowedBytes(this.#parts.machine.durability), parts.map(sizeInLog));
   }
 
   /** Whether a majority with ample room could take over from this node. */

@@ -41,6 +41,8 @@ export class WriteQueue<Command, Reply> {
   readonly #merger: Merger<Command, Reply> | null;
   #entries: PendingProposal<Reply>[] = [];
   #bytes = 0;
+  /** The part of `#bytes` that waits for disk space. */
+  #deferredBytes = 0;
   #lastOrder = 0;
   #pendingCount = 0;
   #isClosed = false;
@@ -64,6 +66,16 @@ export class WriteQueue<Command, Reply> {
 
   get isEmpty(): boolean {
     return this.#entries.length === 0 && (this.#merger?.isEmpty ?? true);
+  }
+
+  /** Whether a queued proposal waits for disk space. */
+  get hasDeferred(): boolean {
+    return this.#deferredBytes > 0;
+  }
+
+  /** Whether every queued proposal waits for disk space. */
+  get hasOnlyDeferred(): boolean {
+    return this.#entries.every(isDeferred) && (this.#merger?.isEmpty ?? true);
   }
 
   /** Encodes a command, checking that it decodes again and fits the size limit. */
@@ -151,14 +163,12 @@ export class WriteQueue<Command, Reply> {
     return waiter.answered;
   }
 
-  /** Dequeues up to `maxCount` proposals and `maxBytes`, but at least one, for submission in `term`. */
-  take(term: number, maxBytes = Infinity, maxCount = Infinity): readonly PendingProposal<Reply>[] {
+  /** Dequeues up to `maxBytes` of proposals, but at least one, for submission in `term`. */
+  take(term: number, maxBytes = Infinity): readonly PendingProposal<Reply>[] {
     this.#merger?.seal();
     const waiting = this.#entries.filter(({ waiter }) => waiter.waits);
     let bytes = 0;
-    const end = waiting.findIndex(({ proposal }, i) =>
-      i >= maxCount || ((bytes += proposal.data.length) > maxBytes && i > 0)
-    );
+    const end = waiting.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > maxBytes && i > 0);
     this.#replace(end < 0 ? [] : waiting.splice(end));
     for (const pending of waiting) pending.term = term;
     return waiting;
@@ -169,11 +179,29 @@ export class WriteQueue<Command, Reply> {
     this.#replace([...proposals, ...this.#entries]);
   }
 
+  /** Returns proposals to the front of the queue, because the leader's log has no room for them yet. */
+  defer(proposals: readonly PendingProposal<Reply>[]): void {
+    for (const pending of proposals) {
+      pending.term = 0;
+      pending.deferredAt ??= this.#clock.now();
+    }
+    this.putBack(proposals);
+  }
+
+  /** Rejects the proposals that wait for disk space. */
+  rejectDeferred(): void {
+    const error = this.#parts.requests.rejected("DiskFull", LOG_IS_FULL);
+    for (const { waiter } of this.#entries.filter(isDeferred)) waiter.reject(error);
+  }
+
   /** Rejects the proposals whose deadline is at or before `now`. */
-  expire(now: number, reason: WhyRejected, message?: string): void {
+  expire(now: number, reason: WhyRejected): void {
+    const { rejected } = this.#parts.requests;
     this.#merger?.seal();
-    for (const { waiter } of this.#entries) {
-      if (waiter.deadline <= now) waiter.reject(this.#parts.requests.rejected(reason, message));
+    for (const pending of this.#entries) {
+      if (pending.waiter.deadline <= now) {
+        pending.waiter.reject(isDeferred(pending) ? rejected("DiskFull", LOG_IS_FULL) : rejected(reason));
+      }
     }
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
@@ -186,7 +214,8 @@ export class WriteQueue<Command, Reply> {
   /** Returns the rejection if the voters have no room for `command`. */
   #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
     const { disk, machine, requests } = this.#parts;
-    const fits = (use: DiskUse): boolean => disk.fits(use, bytes, this.#bytes);
+    // Deferred proposals give way to a command that fits, so they do not count against it.
+    const fits = (use: DiskUse): boolean => disk.fits(use, bytes, this.#bytes - this.#deferredBytes);
     if (fits("data") || fits(diskUseIn(machine, command))) return null;
     const rejection = requests.rejected("DiskFull", disk.whyFull());
     requests.writeFailed(rejection);
@@ -234,8 +263,21 @@ export class WriteQueue<Command, Reply> {
 
   #replace(entries: PendingProposal<Reply>[]): void {
     this.#entries = entries;
-    this.#bytes = entries.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
+    this.#bytes = sizeOf(entries);
+    this.#deferredBytes = sizeOf(entries.filter(isDeferred));
   }
+}
+
+/** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
+export const LOG_IS_FULL =
+  "The leader's log has no room for the request. Free some space on its volume, or enlarge it.";
+
+function sizeOf<Reply>(proposals: readonly PendingProposal<Reply>[]): number {
+  return proposals.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
+}
+
+function isDeferred<Reply>({ deferredAt }: PendingProposal<Reply>): boolean {
+  return deferredAt !== undefined;
 }
 
 /** Validates an idempotency key. Distinct malformed keys could otherwise encode to the same bytes. */
@@ -258,6 +300,8 @@ export interface PendingProposal<Reply> {
   readonly trace: ProposalTrace | undefined;
   /** The term in which the proposal was submitted, or 0 while it is queued and can still be rejected safely. */
   term: number;
+  /** When the proposal was first queued again for lack of disk space. */
+  deferredAt?: number;
 }
 
 // ---- Merging ----

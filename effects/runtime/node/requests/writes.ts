@@ -24,6 +24,7 @@ import {
   type Proposal,
   proposal,
 } from "../../../../core/entry.ts";
+import { repeatsForSpace } from "../../../../core/disk/writes.ts";
 import { equalBytes } from "../../bytes.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import { entryTagger } from "../../session/envelope.ts";
@@ -39,14 +40,14 @@ import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 import type { Stamping } from "./time.ts";
-import { emptyIfUndecodable, type PendingProposal, type WriteQueue } from "./write_queue.ts";
+import { emptyIfUndecodable, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 
 interface WritesParts<Command, Reply> extends NodeContext {
   readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "full" | "isDispensable" | "logFits" | "logMayFitSoon">;
+  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits" | "rationLog">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -58,6 +59,10 @@ interface Submission {
   readonly entries: readonly Proposal[];
   readonly term: number;
   readonly report: (result: AppendResult) => void;
+}
+
+function entriesOf(submissions: readonly Submission[]): readonly Proposal[] {
+  return submissions.length === 1 ? submissions[0].entries : submissions.flatMap(({ entries }) => entries);
 }
 
 /** Submits this node's queued proposals and follows each one to its result. */
@@ -72,8 +77,8 @@ export class Writes<Command, Reply> {
   readonly #received: Submission[] = [];
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
-  /** The latest batch, if the leader has deferred it for lack of disk space. */
-  #awaitingSpace: Batch<Reply> = [];
+  /** Whether the leader has refused a forwarded batch for lack of disk space since the last tick. */
+  #wasJustRefused = false;
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
@@ -107,22 +112,19 @@ export class Writes<Command, Reply> {
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, persistence } = this.#parts;
+    const { engine: { node }, persistence, queue } = this.#parts;
     if (!this.hasQueued) return;
     if (node.role === "leader" && this.#window.isClosed()) return;
     const submissions = this.#received.splice(0);
+    let own: Batch<Reply> = [];
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
       if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
     } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
-      const batch = this.#takeBatch();
-      const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
-      if (batch.length > 0) {
-        submissions.push({ entries: batch.map(({ proposal }) => proposal), term: node.term, report });
-      }
+      own = queue.take(node.term);
     }
-    this.#appendTogether(submissions, node.term);
+    this.#appendTogether(submissions, own, node.term);
   }
 
   /** Call when the reducer has appended any batch, including one that this class did not submit. */
@@ -175,9 +177,9 @@ export class Writes<Command, Reply> {
     this.requeueRetries();
     const { engine, queue } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
-    if (this.#countAwaitingSpace() > 0 && this.#isLeaderFull()) {
-      queue.expire(now, "DiskFull", LOG_IS_FULL);
-    } else if (!queue.isEmpty) {
+    this.#wasJustRefused = false;
+    if (queue.hasDeferred) engine.wake(); // No event announces that the space has come back.
+    if (!queue.isEmpty) {
       const lead = leaderOf(engine.node);
       // Report `NoLeader` only if the proposals were not simply queued behind another batch.
       const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
@@ -226,49 +228,67 @@ export class Writes<Command, Reply> {
       !this.#forwarded.hasUnresolvedBefore(term);
   }
 
-  #appendTogether(submissions: readonly Submission[], currentTerm: number): void {
+  #appendTogether(submissions: readonly Submission[], own: Batch<Reply>, currentTerm: number): void {
     // A delayed batch must not be appended after writes that its client has since sent to another leader.
     for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
     const current = submissions.filter(({ term }) => term === currentTerm);
-    if (current.length === 0) return;
-    const { disk, engine, stamping } = this.#parts;
-    const all = current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries);
-    if (!disk.logFits(all)) {
-      // Clients only have to wait if another node is about to lead, or if the space is about to come back. Followers of
-      // every release retry after `TransferInProgress`, so it stands for both cases.
-      const reason = disk.isDispensable || disk.logMayFitSoon(all) ? "TransferInProgress" : "DiskFull";
-      for (const { report } of current) report(E.left(reason));
-      return;
+    if (current.length === 0 && own.length === 0) return;
+    const { disk } = this.#parts;
+    const all = own.length === 0 ? current : [...current, this.#submissionOf(own)];
+    if (disk.logFits(entriesOf(all))) {
+      this.#append(all);
+    } else if (disk.isDispensable) {
+      // A leader that others can replace is about to transfer leadership, so its clients only have to wait.
+      for (const { report } of all) report(E.left("TransferInProgress"));
+    } else {
+      this.#appendWhatFits(current, own);
     }
-    engine.append(stamping.stamp(all), (result) => {
+  }
+
+  /**
+   * Divides a batch that is too large for the log. Only this node's own proposals wait here. A follower has one batch
+   * in flight, so a batch that waited would hold up later writes that fit.
+   */
+  #appendWhatFits(received: readonly Submission[], own: Batch<Reply>): void {
+    const { disk, queue } = this.#parts;
+    const submissions = [...received, ...own.map((pending) => this.#submissionOf([pending]))];
+    const outcomes = disk.rationLog(submissions.map(({ entries }) => entries))
+      .map((outcome, i) => outcome === "wait" && i < received.length ? "reject" : outcome);
+    queue.defer(own.filter((_, i) => outcomes[received.length + i] === "wait"));
+    for (const { report } of submissions.filter((_, i) => outcomes[i] === "reject")) report(E.left("DiskFull"));
+    const fitting = submissions.filter((_, i) => outcomes[i] === "append");
+    if (fitting.length > 0) this.#append(fitting);
+  }
+
+  #append(submissions: readonly Submission[]): void {
+    const { engine, stamping } = this.#parts;
+    engine.append(stamping.stamp(entriesOf(submissions)), (result) => {
       if (E.isLeft(result)) stamping.rejected();
       let offset = 0;
-      for (const { entries, report } of current) {
+      for (const { entries, report } of submissions) {
         report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
         offset += entries.length;
       }
     });
   }
 
-  /** A batch that awaits space is submitted alone. It may never fit, and later proposals must not fail with it. */
-  #takeBatch(maxBytes = Infinity): Batch<Reply> {
-    const { engine, queue } = this.#parts;
-    return queue.take(engine.node.term, maxBytes, this.#countAwaitingSpace() || Infinity);
-  }
-
-  #countAwaitingSpace(): number {
-    return this.#awaitingSpace.filter(({ waiter }) => waiter.waits).length;
-  }
-
-  #isLeaderFull(): boolean {
-    const { disk, engine: { node: { lead } } } = this.#parts;
-    return O.isSome(lead) && disk.full.includes(lead.value);
+  #submissionOf(batch: Batch<Reply>): Submission {
+    return {
+      entries: batch.map(({ proposal }) => proposal),
+      term: this.#parts.engine.node.term,
+      report: (result) => this.#settle(batch, O.some(result)),
+    };
   }
 
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
   #takeForwardable(): Batch<Reply> {
-    const { rejected } = this.#parts.requests;
-    const taken = this.#takeBatch(MAX_FORWARDED_BYTES);
+    const { engine, queue, requests: { rejected } } = this.#parts;
+    if (queue.hasDeferred) {
+      // Only the leader knows whether a later write fits, so the deferred ones give way to any write.
+      if (!queue.hasOnlyDeferred) queue.rejectDeferred();
+      else if (this.#wasJustRefused) return [];
+    }
+    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
     for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
     return taken.filter(({ proposal }) => !isConfChange(proposal));
   }
@@ -286,8 +306,23 @@ export class Writes<Command, Reply> {
     const result = await send();
     if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
-    this.#settle(batch, result);
+    if (this.#shouldDefer(batch, result.value)) {
+      this.#wasJustRefused = true;
+      this.#parts.queue.defer(batch);
+    } else {
+      this.#settle(batch, result);
+    }
     engine.wake();
+  }
+
+  /** Whether to forward a batch again, because the leader may lack disk space only for a moment. */
+  #shouldDefer(batch: Batch<Reply>, result: AppendResult): boolean {
+    if (E.isRight(result) || result.left !== "DiskFull" || this.#closed) return false;
+    const { clock, engine } = this.#parts;
+    const now = clock.now();
+    // Within its term, no later batch can have overtaken this one.
+    return batch[0].term === engine.node.term &&
+      batch.every(({ deferredAt = now, waiter }) => repeatsForSpace(now - deferredAt, waiter.deadline - now));
   }
 
   #resend(isLost: (forward: Forward) => boolean): void {
@@ -309,13 +344,11 @@ export class Writes<Command, Reply> {
 
   /** Handles the leader's response to a batch, or the lack of one. */
   #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
-    this.#awaitingSpace = [];
     if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
     if (O.isNone(result)) {
       const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
       for (const { waiter } of batch) waiter.reject(error);
     } else if (E.isLeft(result.value)) {
-      if (result.value.left === "TransferInProgress" && this.#isLeaderFull()) this.#awaitingSpace = batch;
       this.#scheduleRetry(batch, result.value.left);
     } else {
       const { index, term } = result.value.right;
@@ -352,9 +385,6 @@ export class Writes<Command, Reply> {
 
 /** Keeps a forwarded batch well below the transport's message and queue limits. */
 const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
-
-/** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
-const LOG_IS_FULL = "The leader's log has no room for the request. Free some space on its volume, or enlarge it.";
 
 /** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([

@@ -321,47 +321,88 @@ describe("a cluster on small disks", () => {
     await cluster.clock.advance(1_500);
   }
 
-  for (const [role, id] of [["leader", 1], ["follower", 2]] as const) {
-    it(`deletes on the ${role} wait in order for the space that the leader's state machine has borrowed`, async () => {
-      await exhaustLeader(() => PIECE);
-      const first = cluster.node(id).propose(-1);
-      await cluster.clock.advance(300);
-      const second = cluster.node(id).propose(-2);
-      await cluster.clock.advance(300);
-      assertEquals(machines[1].value, 3);
-      disks[1].remove("other");
-      assertEquals(await cluster.waitFor(Promise.all([first, second])), [E.right(2), E.right(0)]);
-    });
+  const NO_ROOM = /"DiskFull".*The leader's log has no room/;
 
-    it(`a delete on the ${role} is rejected with its cause if the space does not come back`, async () => {
-      let borrowed = PIECE;
-      await exhaustLeader(() => borrowed);
-      const result = cluster.node(id).propose(-1, { timeoutMs: 600_000 });
-      await cluster.clock.advance(300);
-      borrowed = 100; // too little
-      await cluster.clock.advance(300);
-      assertMatch(JSON.stringify(await Promise.race([result, "waits"])), /"DiskFull".*The leader's log has no room/);
-    });
+  it("deletes wait in order for the space that the leader's state machine has borrowed", async () => {
+    await exhaustLeader(() => PIECE);
+    const first = cluster.node(1).propose(-1);
+    await cluster.clock.advance(300);
+    const second = cluster.node(1).propose(-2);
+    await cluster.clock.advance(300);
+    assertEquals(machines[1].value, 3);
+    disks[1].remove("other");
+    assertEquals(await cluster.waitFor(Promise.all([first, second])), [E.right(2), E.right(0)]);
+  });
 
-    it(`a delete on the ${role} that waits until its deadline names the disk, and is never executed`, async () => {
+  it("a delete is rejected with its cause if the space does not come back", async () => {
+    let borrowed = PIECE;
+    await exhaustLeader(() => borrowed);
+    const result = cluster.node(1).propose(-1, { timeoutMs: 600_000 });
+    await cluster.clock.advance(300);
+    borrowed = 100; // too little
+    await cluster.clock.advance(300);
+    assertMatch(JSON.stringify(await Promise.race([result, "waits"])), NO_ROOM);
+  });
+
+  /** Proposes a delete whose entry is as large as the whole volume, and lets it reach the leader. */
+  async function proposeOversized(id: number) {
+    machines[id].codec.command.encode = (by) => new TextEncoder().encode(`${by}`.padEnd(by === -2 ? CAPACITY : 0));
+    const result = cluster.node(id).propose(-2);
+    await cluster.clock.advance(300);
+    return { result };
+  }
+
+  it("a waiting delete does not fail with larger ones before or after it", async () => {
+    let borrowed = Infinity;
+    await exhaustLeader(() => borrowed);
+    const before = await proposeOversized(1);
+    const small = cluster.node(1).propose(-1);
+    await cluster.clock.advance(300);
+    const after = await proposeOversized(1);
+    disks[1].remove("other");
+    borrowed = 0;
+    assertEquals(await cluster.waitFor(small), E.right(2));
+    for (const { result } of [before, after]) assertMatch(JSON.stringify(await cluster.waitFor(result)), NO_ROOM);
+  });
+
+  it("a follower repeats a delete once per tick, until the leader has room", async () => {
+    await exhaustLeader(() => PIECE);
+    let attempts = 0;
+    Object.assign(machines[1].durability, { [BORROWED_BYTES]: () => ++attempts * PIECE });
+    const result = cluster.node(2).propose(-1);
+    await cluster.clock.advance(1_000);
+    assertEquals([machines[1].value, attempts > 1 && attempts <= 21], [3, true], `${attempts} attempts`);
+    disks[1].remove("other");
+    assertEquals(await cluster.waitFor(result), E.right(2));
+  });
+
+  it("a follower gives up on a delete long before a distant deadline", async () => {
+    await exhaustLeader(() => 0);
+    const result = cluster.node(2).propose(-1, { timeoutMs: 600_000 });
+    await cluster.clock.advance(11_000);
+    assertMatch(JSON.stringify(await Promise.race([result, "waits"])), NO_ROOM);
+  });
+
+  for (const id of [1, 2]) {
+    it(`a delete on node ${id} that gets no space names the disk, and is never executed`, async () => {
       await exhaustLeader(() => PIECE);
-      assertMatch(JSON.stringify(left(await add(-1, id))), /"DiskFull".*The leader's log has no room/);
+      assertMatch(JSON.stringify(left(await add(-1, id))), NO_ROOM);
       disks[1].remove("other");
       assertEquals(await add(0), E.right(3));
     });
 
-    it(`a delete on the ${role} does not fail with a larger one that has waited before it`, async () => {
-      let borrowed = Infinity;
-      await exhaustLeader(() => borrowed);
-      machines[id].codec.command.encode = (by) => new TextEncoder().encode(`${by}`.padEnd(by === -2 ? CAPACITY : 0));
-      const large = cluster.node(id).propose(-2);
-      await cluster.clock.advance(300);
-      const small = cluster.node(id).propose(-1);
-      await cluster.clock.advance(300);
-      disks[1].remove("other");
-      borrowed = 0;
-      assertEquals([E.isLeft(await cluster.waitFor(large)), await cluster.waitFor(small)], [true, E.right(2)]);
-    });
+    for (const other of [1, 2]) {
+      it(`a delete without room on node ${id} does not delay a write that fits on node ${other}`, async () => {
+        await exhaustLeader(() => Infinity);
+        disks[1].remove("other");
+        await cluster.clock.advance(1_500);
+        const large = await proposeOversized(id);
+        const small = cluster.node(other).propose(1);
+        await cluster.clock.advance(50);
+        assertEquals(await Promise.race([small, "waits"]), E.right(4));
+        assertMatch(JSON.stringify(await cluster.waitFor(large.result)), NO_ROOM);
+      });
+    }
   }
 
   it("rejects no delete because of an outdated measurement", async () => {

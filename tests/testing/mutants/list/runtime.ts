@@ -172,8 +172,8 @@ export const RUNTIME: readonly Mutant[] = [
       replace: "if (true || ",
     }, {
       file: "effects/runtime/node/requests/writes.ts",
-      find: "if (!disk.logFits(all))",
-      replace: "if (false)",
+      find: "if (disk.logFits(entriesOf(all)))",
+      replace: "if (true)",
     }],
     description: "A nearly full disk neither rejects writes nor has its log compacted, so its node stops.",
     detector: SMALL_DISKS,
