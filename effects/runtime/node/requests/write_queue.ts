@@ -181,9 +181,10 @@ export class WriteQueue<Command, Reply> {
 
   /** Returns proposals to the front of the queue, because the leader's log has no room for them yet. */
   defer(proposals: readonly PendingProposal<Reply>[]): void {
+    const now = this.#clock.now();
     for (const pending of proposals) {
       pending.term = 0;
-      pending.deferredAt ??= this.#clock.now();
+      pending.deferredAt ??= now;
     }
     this.putBack(proposals);
   }
@@ -192,6 +193,7 @@ export class WriteQueue<Command, Reply> {
   rejectDeferred(): void {
     const error = this.#parts.requests.rejected("DiskFull", LOG_IS_FULL);
     for (const { waiter } of this.#entries.filter(isDeferred)) waiter.reject(error);
+    this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
   /** Rejects the proposals whose deadline is at or before `now`. */
@@ -232,16 +234,21 @@ export class WriteQueue<Command, Reply> {
 
   /** Counts a new proposal, or rejects it and returns false. */
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
-    const { engine, requests: { rejected }, settings: { maxQueuedBytes, maxWaiting } } = this.#parts;
+    const { engine, requests: { rejected } } = this.#parts;
+    if (this.hasDeferred && this.#exceedsLimits(bytes)) this.rejectDeferred();
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
-    else if (this.#pendingCount >= maxWaiting || this.#bytes + bytes > maxQueuedBytes) {
-      waiter.reject(rejected("Overloaded"));
-    }
+    else if (this.#exceedsLimits(bytes)) waiter.reject(rejected("Overloaded"));
     if (!waiter.waits) return false;
     this.#pendingCount++;
     waiter.whenSettled(this.#settled);
     engine.wake();
     return true;
+  }
+
+  /** Whether one more proposal of this size would overload the node. */
+  #exceedsLimits(bytes: number): boolean {
+    const { maxQueuedBytes, maxWaiting } = this.#parts.settings;
+    return this.#pendingCount >= maxWaiting || this.#bytes + bytes > maxQueuedBytes;
   }
 
   #envelope(

@@ -65,6 +65,20 @@ function entriesOf(submissions: readonly Submission[]): readonly Proposal[] {
   return submissions.length === 1 ? submissions[0].entries : submissions.flatMap(({ entries }) => entries);
 }
 
+/**
+ * Separates the batches that have accumulated while some waited for disk space. Each stays whole, because a burst that
+ * was appended in part would leave no room for the next delete.
+ */
+function originalBatches<Reply>(proposals: Batch<Reply>): readonly Batch<Reply>[] {
+  const batches: PendingProposal<Reply>[][] = [];
+  for (const pending of proposals) {
+    const last = batches.at(-1);
+    if (last !== undefined && last[0].deferredAt === pending.deferredAt) last.push(pending);
+    else batches.push([pending]);
+  }
+  return batches;
+}
+
 /** Submits this node's queued proposals and follows each one to its result. */
 export class Writes<Command, Reply> {
   readonly #parts: WritesParts<Command, Reply>;
@@ -251,10 +265,11 @@ export class Writes<Command, Reply> {
    */
   #appendWhatFits(received: readonly Submission[], own: Batch<Reply>): void {
     const { disk, queue } = this.#parts;
-    const submissions = [...received, ...own.map((pending) => this.#submissionOf([pending]))];
+    const batches = originalBatches(own);
+    const submissions = [...received, ...batches.map((batch) => this.#submissionOf(batch))];
     const outcomes = disk.rationLog(submissions.map(({ entries }) => entries))
       .map((outcome, i) => outcome === "wait" && i < received.length ? "reject" : outcome);
-    queue.defer(own.filter((_, i) => outcomes[received.length + i] === "wait"));
+    queue.defer(batches.filter((_, i) => outcomes[received.length + i] === "wait").flat());
     for (const { report } of submissions.filter((_, i) => outcomes[i] === "reject")) report(E.left("DiskFull"));
     const fitting = submissions.filter((_, i) => outcomes[i] === "append");
     if (fitting.length > 0) this.#append(fitting);

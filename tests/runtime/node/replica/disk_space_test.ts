@@ -73,12 +73,13 @@ describe("a cluster on small disks", () => {
   let machines: StoredCounter[];
   afterEach(() => cluster.close());
 
-  async function start(id: number, capacity = CAPACITY, wasCorrupt = false): Promise<void> {
+  async function start(id: number, capacity = CAPACITY, wasCorrupt = false, limits = {}): Promise<void> {
     const disk = disks[id] ??= memoryDisk({ capacity });
     const stateMachine = machines[id] = new StoredCounter(disk);
     Object.assign(stateMachine.durability, { wasCorrupt });
     const storage = fileStorage("data", { disk, clock: cluster.clock, segmentBytes: 2048 });
-    await cluster.start(id, { storage, stateMachine, compaction: { keep: 0 }, join: id > cluster.members.size });
+    const join = id > cluster.members.size;
+    await cluster.start(id, { storage, stateMachine, compaction: { keep: 0 }, join, ...limits });
     cluster.counters.set(id, stateMachine);
   }
 
@@ -363,6 +364,26 @@ describe("a cluster on small disks", () => {
     borrowed = 0;
     assertEquals(await cluster.waitFor(small), E.right(2));
     for (const { result } of [before, after]) assertMatch(JSON.stringify(await cluster.waitFor(result)), NO_ROOM);
+  });
+
+  it("a burst that does not fit leaves the remaining room to later deletes", async () => {
+    await exhaustLeader(() => Infinity);
+    disks[1].remove("other");
+    machines[1].codec.command.encode = (by) => new TextEncoder().encode(`${by}`.padEnd(CAPACITY / 16));
+    const burst = Array.from({ length: 16 }, () => cluster.node(1).propose(-2));
+    await cluster.clock.advance(300);
+    assertEquals(await add(-1), E.right(2));
+    for (const result of await Promise.all(burst)) assertMatch(JSON.stringify(result), NO_ROOM);
+  });
+
+  it("waiting deletes do not make the node reject another write as overloaded", async () => {
+    [cluster, disks, machines] = [new Cluster(1), [], []];
+    await start(1, CAPACITY, false, { maxWaiting: 1 });
+    right(await add(3));
+    Object.assign(machines[1].durability, { [BORROWED_BYTES]: () => Infinity });
+    const large = await proposeOversized(1);
+    assertEquals(await add(-1), E.right(2));
+    assertMatch(JSON.stringify(await large.result), NO_ROOM);
   });
 
   it("a follower repeats a delete once per tick, until the leader has room", async () => {
