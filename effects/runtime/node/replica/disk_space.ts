@@ -149,6 +149,11 @@ export class DiskWatch {
     return rationLog(this.own, this.#headroom, borrowedBytes(this.#parts.machine.durability), parts.map(sizeInLog));
   }
 
+  /** Whether `entries` fit into the free space that a peer has last reported. */
+  peerHasRoom(id: NodeId, entries: readonly Proposal[]): boolean {
+    return logFits(this.#verdict.samples.get(id)?.disk, 0, sizeInLog(entries));
+  }
+
   /** Whether a majority with ample room could take over from this node. */
   get isDispensable(): boolean {
     return isDispensable(this.#verdict, this.observe());

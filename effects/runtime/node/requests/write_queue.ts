@@ -68,6 +68,11 @@ export class WriteQueue<Command, Reply> {
     return this.#entries.length === 0 && (this.#merger?.isEmpty ?? true);
   }
 
+  /** The queued proposals that wait for disk space. */
+  get deferred(): readonly PendingProposal<Reply>[] {
+    return this.#entries.filter(isDeferred);
+  }
+
   /** Whether a queued proposal waits for disk space. */
   get hasDeferred(): boolean {
     return this.#deferredBytes > 0;
@@ -192,7 +197,7 @@ export class WriteQueue<Command, Reply> {
   /** Rejects the proposals that wait for disk space. */
   rejectDeferred(): void {
     const error = this.#parts.requests.rejected("DiskFull", LOG_IS_FULL);
-    for (const { waiter } of this.#entries.filter(isDeferred)) waiter.reject(error);
+    for (const { waiter } of this.deferred) waiter.reject(error);
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
@@ -271,7 +276,7 @@ export class WriteQueue<Command, Reply> {
   #replace(entries: PendingProposal<Reply>[]): void {
     this.#entries = entries;
     this.#bytes = sizeOf(entries);
-    this.#deferredBytes = sizeOf(entries.filter(isDeferred));
+    this.#deferredBytes = sizeOf(this.deferred);
   }
 }
 

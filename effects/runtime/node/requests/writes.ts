@@ -47,7 +47,7 @@ interface WritesParts<Command, Reply> extends NodeContext {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits" | "rationLog">;
+  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -134,7 +134,7 @@ export class Writes<Command, Reply> {
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
-      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable());
+      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable(leader));
     } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
       own = queue.take(node.term);
     }
@@ -296,12 +296,11 @@ export class Writes<Command, Reply> {
   }
 
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
-  #takeForwardable(): Batch<Reply> {
+  #takeForwardable(leader: NodeId): Batch<Reply> {
     const { engine, queue, requests: { rejected } } = this.#parts;
     if (queue.hasDeferred) {
-      // Only the leader knows whether a later write fits, so the deferred ones give way to any write.
-      if (!queue.hasOnlyDeferred) queue.rejectDeferred();
-      else if (this.#wasJustRefused) return [];
+      if (!this.#mayKeepDeferred()) queue.rejectDeferred();
+      else if (!this.#isRepeatDue(leader)) return [];
     }
     const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
     for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
@@ -324,6 +323,7 @@ export class Writes<Command, Reply> {
     if (this.#shouldDefer(batch, result.value)) {
       this.#wasJustRefused = true;
       this.#parts.queue.defer(batch);
+      if (this.#forwarded.size === 0) this.#appended.forgetRecent();
     } else {
       this.#settle(batch, result);
     }
@@ -332,12 +332,23 @@ export class Writes<Command, Reply> {
 
   /** Whether to forward a batch again, because the leader may lack disk space only for a moment. */
   #shouldDefer(batch: Batch<Reply>, result: AppendResult): boolean {
-    if (E.isRight(result) || result.left !== "DiskFull" || this.#closed) return false;
-    const { clock, engine } = this.#parts;
-    const now = clock.now();
     // Within its term, no later batch can have overtaken this one.
-    return batch[0].term === engine.node.term &&
-      batch.every(({ deferredAt = now, waiter }) => repeatsForSpace(now - deferredAt, waiter.deadline - now));
+    return E.isLeft(result) && result.left === "DiskFull" && !this.#closed &&
+      batch[0].term === this.#parts.engine.node.term;
+  }
+
+  /** Only the leader knows whether a later write fits, so a follower's deferred writes give way to any write. */
+  #mayKeepDeferred(): boolean {
+    const { clock, queue } = this.#parts;
+    const now = clock.now();
+    return queue.hasOnlyDeferred &&
+      queue.deferred.every(({ deferredAt = now, waiter }) => repeatsForSpace(now - deferredAt, waiter.deadline - now));
+  }
+
+  /** A batch in flight holds up later writes, so deferred writes are repeated only if they are likely to fit. */
+  #isRepeatDue(leader: NodeId): boolean {
+    const { disk, queue } = this.#parts;
+    return !this.#wasJustRefused && disk.peerHasRoom(leader, queue.deferred.map(({ proposal }) => proposal));
   }
 
   #resend(isLost: (forward: Forward) => boolean): void {

@@ -386,13 +386,13 @@ describe("a cluster on small disks", () => {
     assertMatch(JSON.stringify(await large.result), NO_ROOM);
   });
 
-  it("a follower repeats a delete once per tick, until the leader has room", async () => {
+  it("a follower repeats a delete only when the leader reports room for it", async () => {
     await exhaustLeader(() => PIECE);
     let attempts = 0;
     Object.assign(machines[1].durability, { [BORROWED_BYTES]: () => ++attempts * PIECE });
     const result = cluster.node(2).propose(-1);
     await cluster.clock.advance(1_000);
-    assertEquals([machines[1].value, attempts > 1 && attempts <= 21], [3, true], `${attempts} attempts`);
+    assertEquals([machines[1].value, attempts], [3, 1]);
     disks[1].remove("other");
     assertEquals(await cluster.waitFor(result), E.right(2));
   });
