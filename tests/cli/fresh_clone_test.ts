@@ -3,6 +3,7 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { fileURLToPath } from "node:url";
 import project from "../../deno.json" with { type: "json" };
+import importMap from "../../import_map.json" with { type: "json" };
 import { NodeProcess } from "../../effects/testing/processes/node_process.ts";
 import { longTest } from "../support/long.ts";
 import { runDeno } from "../support/process.ts";
@@ -24,6 +25,7 @@ longTest(
       for (const name of ["deno.json", "deno.lock", "import_map.json", "package.json"]) {
         Deno.copyFileSync(new URL(name, ROOT), `${clone}/${name}`);
       }
+      await cacheDependencies();
       const registry = "npm/registry.npmjs.org";
       for (const name of NEEDED) {
         copyAll(`${denoFolder()}/${registry}/${name}`, `${clone}/cache/${registry}/${name}`);
@@ -79,6 +81,13 @@ function exists(path: string): boolean {
 
 function cachedOnly(command: string): readonly string[] {
   return command.replace("deno run ", "run --cached-only ").split(" ");
+}
+
+/** Deno downloads only what a program imports, so the cache may lack some of the product's dependencies. */
+async function cacheDependencies(): Promise<void> {
+  const args = ["cache", "--lock", "--frozen", ...Object.values(importMap.imports)];
+  const { code, stderr } = await runDeno(args, { cwd: fileURLToPath(ROOT) });
+  assertEquals(code, 0, stderr);
 }
 
 /** Where this Deno keeps what it has downloaded. */

@@ -43,7 +43,7 @@ async function runTests({ file, filter }: Tests, copy: SourceCopy): Promise<Foun
 }
 
 function deno(copy: SourceCopy, command: "run" | "test", args: readonly string[]): Promise<ProcessResult> {
-  return runDeno([command, "-A", "--no-check", "--cached-only", ...args], {
+  return runDeno([command, "-A", "--no-check", "--lock", "--frozen", ...args], {
     cwd: copy.folder,
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });

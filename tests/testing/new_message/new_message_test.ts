@@ -101,6 +101,6 @@ async function wrongFiles(copy: SourceCopy, ...files: readonly string[]): Promis
 
 /** Runs a Deno command in the copy and returns its output. */
 async function deno(copy: SourceCopy, command: string, ...args: readonly string[]): Promise<string> {
-  const { stdout, stderr } = await runDeno([command, "--cached-only", ...args], { cwd: copy.folder });
+  const { stdout, stderr } = await runDeno([command, "--lock", "--frozen", ...args], { cwd: copy.folder });
   return stdout + stderr;
 }
