@@ -16,6 +16,7 @@ export const RELEASES = {
   "0.7.0": { commit: "8c39b64a", clusterVersion: 8 },
   "0.8.0": { commit: "abd4f89d", clusterVersion: 8 },
   "0.9.0": { commit: "a8840fe6", clusterVersion: 8 },
+  "0.10.0": { commit: "5cd4e0f3", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
 
 /** Runs Git in this repository. Returns its output, or null if it fails. */

@@ -85,6 +85,20 @@ for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"
   );
 }
 
+// The node was killed while another program's reader blocked its checkpoint. In `checkpointed`, that program has then
+// completed the checkpoint and deleted the WAL. `behind` is a copy with neither the WAL nor the checkpoint's result.
+longTest(
+  "a database of 5cd4e0f3 opens after an interrupted checkpoint, unless it lacks that checkpoint's result",
+  () =>
+    withStored<Pick<StoredData, "pairs">>("5cd4e0f3/database-marked.tar.br", async (folder, { pairs }) => {
+      const member: Member = { id: 1, address: "127.0.0.1:21401", store: "sqlite" };
+      for (const state of ["with-wal", "checkpointed"]) {
+        await verifyCluster(`${folder}/${state}`, { 1: member.address }, [member], { pairs, keyed: [] });
+      }
+      assertEquals((await sqliteStore({ folder: `${folder}/behind` }))._tag, "Left");
+    }),
+);
+
 /** Starts the members on an in-memory network, verifies each replica, and returns their identities. */
 async function verifyCluster(
   folder: string,

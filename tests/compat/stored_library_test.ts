@@ -423,7 +423,12 @@ for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a
   );
 }
 
-for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a", "abd4f89d", "a8840fe6"]) {
+const RELEASES_WITH_LOGS = [
+  ...["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"],
+  ...["8c39b64a", "abd4f89d", "a8840fe6", "5cd4e0f3"],
+];
+
+for (const release of RELEASES_WITH_LOGS) {
   longTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
@@ -446,12 +451,14 @@ for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"
   );
 }
 
-// `statements-fuzzed` has logs of `fuzz` with crashes and snapshots, and `statements-hosted` those of a host.
+// `statements-fuzzed` has logs of `fuzz` with crashes and snapshots, `statements-hosted` those of a host, and
+// `statements-scripted` that of a scripted schedule with four nodes.
 const STATEMENTS = [
   "215da8bc/statements",
   "8c39b64a/statements",
   "abd4f89d/statements-fuzzed",
   "a8840fe6/statements-hosted",
+  "5cd4e0f3/statements-scripted",
 ];
 
 for (const name of STATEMENTS) {
@@ -461,7 +468,7 @@ for (const name of STATEMENTS) {
       withStored<Record<string, unknown>>(`${name}.tar.br`, async (folder, expected) => {
         for (const [file, verdict] of Object.entries(expected)) {
           const found = await verdictOn(`${folder}/${file}`);
-          assertEquals(name.startsWith("a8840fe6") ? withDistinctRules(found) : found, verdict, file);
+          assertEquals(/^(a8840fe6|5cd4e0f3)/.test(name) ? withDistinctRules(found) : found, verdict, file);
         }
       }),
   );
@@ -479,7 +486,7 @@ async function verdictOn(log: string): Promise<Verdict> {
   return { code, violations: violations.map(({ rule }) => rule) };
 }
 
-/** The verdicts of a8840fe6 list each rule once, in alphabetical order. */
+/** The verdicts of a8840fe6 and later list each rule once, in alphabetical order. */
 function withDistinctRules({ code, violations }: Verdict): Verdict {
   return { code, violations: [...new Set(violations)].sort() };
 }

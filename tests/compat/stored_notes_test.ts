@@ -1,6 +1,8 @@
-/** The file `holder.note` still keeps workers of a8840fe6 and of this release from running one job twice. */
-import { assert, assertEquals, assertGreater } from "@std/assert";
+/** The note and the socket of a holder still keep workers of earlier releases and of this one from running one job twice. */
+import { assert, assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { closeSync, openSync } from "node:fs";
+import { dirname } from "node:path";
 import process from "node:process";
 import { systemClock, wait } from "../../effects/runtime/clock/clock.ts";
 import { silentLogger, SimulatedClock, startJob } from "../../mod.ts";
@@ -17,6 +19,8 @@ interface StoredNotes {
     /** Whether the holder took a lock that this process can test. */
     readonly isShared: boolean;
     readonly fence: number;
+    /** From 5cd4e0f3, the socket that the note names. */
+    readonly socket?: string;
   }[];
 }
 
@@ -61,6 +65,54 @@ if (O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/ns/pid")))) {
             await whileAdvancing(clock, () => waitFor("a renewal", () => Number(Deno.statSync(note).mtime) > 0));
           } finally {
             await whileAdvancing(clock, () => job.close());
+          }
+        }
+      }),
+  );
+
+  longTest(
+    "a worker waits while the socket of a holder of 5cd4e0f3 listens, and takes over soon after it refuses",
+    () =>
+      withStored<StoredNotes>("5cd4e0f3/sockets.tar.br", async (folder, { jobs }) => {
+        for (const { fence, options, path, socket } of jobs) {
+          const [clock, note] = [new SimulatedClock(), `${folder}/${path}`];
+          await clock.advance(Date.UTC(2027, 0) - clock.date()); // after the data
+          // A descriptor gives the directory a path that is short enough for a socket.
+          const directory = openSync(dirname(note), "r");
+          const inDirectory = (name = ""): string => `/proc/self/fd/${directory}/${name}`;
+          // The holder is blocked, so it does not renew its note.
+          const listener = Deno.listen({ path: inDirectory("bound"), transport: "unix" });
+          Deno.renameSync(inDirectory("bound"), inDirectory(socket));
+          const fences: number[] = [];
+          const settings = { ...options, clock, dataDir: `${folder}/.raftfold`, logger: silentLogger };
+          const job = startJob(settings, (_, fence) => fences.push(fence));
+          try {
+            const connection = await listener.accept();
+            for (let i = 0; i < RENEWAL_SECONDS; i++) {
+              await clock.advance(1_000);
+              await wait(1, systemClock);
+            }
+            const fencesBesideHolder = [...fences];
+            listener.close();
+            connection.close();
+            assertEquals(fencesBesideHolder, []);
+            const diedAt = clock.now();
+            while (JSON.parse(Deno.readTextFileSync(note)).pid !== process.pid) {
+              assertLess(clock.now() - diedAt, 20_000, "The worker waits for the note to expire.");
+              await clock.advance(20);
+              await wait(1, systemClock);
+            }
+            await whileAdvancing(clock, () => waitFor("the run", () => fences.length > 0));
+            assertGreater(fences[0], fence);
+
+            // A worker of 5cd4e0f3 relies on the new socket in turn.
+            const { name, origin } = JSON.parse(Deno.readTextFileSync(note)).socket;
+            assertMatch(name, /^holder\.[0-9a-f]{12}\.sock$/);
+            assertEquals(typeof origin, "string");
+            (await Deno.connect({ path: inDirectory(name), transport: "unix" })).close();
+          } finally {
+            await whileAdvancing(clock, () => job.close());
+            closeSync(directory);
           }
         }
       }),

@@ -13,6 +13,7 @@ import "../compat/programs_test.ts";
 import "../compat/replay_inputs_test.ts";
 import "../compat/results_test.ts";
 import "../compat/stored_host_test.ts";
+import "../compat/stored_joined_logs_test.ts";
 import "../compat/stored_kv_test.ts";
 import "../compat/stored_library_test.ts";
 import "../compat/stored_notes_test.ts";
