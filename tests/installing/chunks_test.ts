@@ -117,7 +117,9 @@ Deno.test("the chunks of the npm package", {
 
   await t.step("the package is small, and has the licenses of the code that it bundles", () => {
     const paths = readdirSync(base, { recursive: true, encoding: "utf8" });
-    const mib = paths.reduce((sum, path) => sum + statSync(new URL(path, base)).size, 0) / 2 ** 20;
+    // The size of a directory depends on the file system, and is not part of the package.
+    const files = paths.map((path) => statSync(new URL(path, base))).filter((entry) => entry.isFile());
+    const mib = files.reduce((sum, { size }) => sum + size, 0) / 2 ** 20;
     assert(mib <= MAX_PACKAGE_MIB, `The package has ${mib} MiB.`);
     const notices = readFileSync(new URL("dist/THIRD_PARTY_NOTICES.txt", base), "utf8");
     for (const name of ["commander", "fengari", "fp-ts", "preact", "string-width"]) {
