@@ -3,12 +3,13 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
+import { integerBetween } from "../../runtime/input/json.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { type Hash, hex32, hexadecimal, parseHash } from "./hash.ts";
 import { type MessageCodecs, messageCodecs } from "../../json/message.ts";
 import { recordedStruct } from "../../json/struct.ts";
-import { bytes, type JsonCodec, mapCodec, nonNegativeInteger, option } from "../../json/values.ts";
-import { LeftOut } from "./payload.ts";
+import { bytes, type JsonCodec, mapCodec, option } from "../../json/values.ts";
+import { LeftOut, MAX_PAYLOAD_BYTES } from "./payload.ts";
 
 /** 64 bits, in sixteen hexadecimal digits. */
 export const hash: JsonCodec<Hash> = mapCodec(
@@ -31,7 +32,10 @@ export const checksumCodec: JsonCodec<number> = mapCodec(
   hex32,
 );
 
-const omittedPayload = t.type({ length: nonNegativeInteger, hash: option(hash) });
+/** The length of an unrecorded payload, for which a placeholder is allocated. */
+export const payloadLength: JsonCodec<number> = integerBetween(0, MAX_PAYLOAD_BYTES);
+
+const omittedPayload = t.type({ length: payloadLength, hash: option(hash) });
 
 /** An entry's data: base64, or the length and hash of an unrecorded payload. */
 const payload: JsonCodec<Bytes> = mapCodec(

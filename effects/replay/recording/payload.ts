@@ -41,7 +41,7 @@ export class LeftOut extends Uint8Array {
 }
 
 /** Limits the memory that a corrupt length can allocate. */
-const MAX_PAYLOAD_BYTES = 1 << 30;
+export const MAX_PAYLOAD_BYTES: number = 1 << 30;
 
 let zeroBuffer = new ArrayBuffer(1024);
 

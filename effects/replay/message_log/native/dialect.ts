@@ -6,17 +6,17 @@ import * as t from "io-ts";
 import type { ConfChange } from "../../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Bytes, type Entry, type EntryId, ORIGIN, type Proposal } from "../../../../core/entry.ts";
-import { hash } from "../../recording/json_dialect.ts";
+import { hash, payloadLength } from "../../recording/json_dialect.ts";
 import { type MessageCodecs, messageCodecs } from "../../../json/message.ts";
 import { isObject, optional, required, struct } from "../../../json/struct.ts";
-import { type JsonCodec, nonNegativeInteger, option } from "../../../json/values.ts";
+import { type JsonCodec, option } from "../../../json/values.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { bytes } from "../../../json/text_bytes.ts";
 import { sizedEntry, sizedProposal, TEXT_DIALECT, withEntrySize } from "../../../json/text_dialect.ts";
 
 /** A payload that was recorded only by length and hash. */
 const omittedPayload = struct<Pick<LeftOut, "length" | "of">>("data", {
-  length: required(nonNegativeInteger),
+  length: required(payloadLength),
   of: optional(option(hash), O.none),
 });
 
