@@ -6,6 +6,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { entriesMatch } from "../../checks/invariants/entries.ts";
+import { DisjointSets } from "../../common/disjoint_sets.ts";
+import { entryOf } from "../../common/entry_of.ts";
 import { isJustStarted } from "../hints/host_contract/watcher.ts";
 import { isSameState } from "../native/log_writer.ts";
 import type { Life, Outline } from "./outline.ts";
@@ -21,58 +23,69 @@ export interface FoundCluster {
   readonly mayBeSeveralRuns: boolean;
 }
 
+/** A life is compared with this many of its node's previous ones, since those between may be from other runs. */
+const MAX_PREDECESSORS = 8;
+
 export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
   const parts = partsOf(outlines);
-  const clusters = new Clusters(parts);
-  const hasRivals = parts.some((part, i) => parts.slice(0, i).some((other) => countRivals(part, other) > 0));
+  const [clusters, partSets] = [new DisjointSets(parts), new DisjointSets(parts)];
+  const hasRivals = haveRivals(outlines, partSets);
   const entangled: Outline[] = [];
-  for (const [a, b] of tiesOf(outlines, new Clusters(parts))) {
-    if (clusters.of(a) === clusters.of(b)) continue;
-    const rivals = countRivals(clusters.of(a), clusters.of(b));
+  const tie = ([a, b]: Tie): void => {
+    if (clusters.of(a) === clusters.of(b)) return;
+    const rivals = hasRivals ? countRivals(clusters.of(a), clusters.of(b)) : 0;
     if (rivals === 0) clusters.unite(a, b);
     // One node may have restarted empty. If more have two beginnings, a message has passed between two runs.
     if (rivals > 1) entangled.push(a, b);
+  };
+  const { mutual, oneWay } = tiesOf(outlines, partSets);
+  mutual.forEach(tie);
+  // A unit test makes up the messages to its node, and another test's node may happen to send one of them. So one
+  // direction is enough only to join a run whose files have confirmed each other.
+  const isConfirmed = (one: Outline): boolean => clusters.of(one).length > partSets.of(one).length;
+  for (let [open, count] = [oneWay, Infinity]; open.length < count;) {
+    count = open.length;
+    const ready = new Set(open.filter((one) => one.some(isConfirmed)));
+    ready.forEach(tie);
+    open = open.filter((one) => !ready.has(one));
   }
-  // If all nodes restart together, only their stored states tie the new processes to the old ones.
-  for (let count = Infinity; !hasRivals && clusters.all.length < count;) {
-    count = clusters.all.length;
-    for (const [a] of clusters.all) {
-      for (const [b] of clusters.all) {
-        if (clusters.of(a) !== clusters.of(b) && areConsecutive(clusters.of(a), clusters.of(b))) clusters.unite(a, b);
-      }
-    }
-  }
-  return clusters.all.flatMap((cluster) => {
-    const own = parts.filter(([first]) => clusters.of(first) === cluster);
+  if (!hasRivals) uniteConsecutive(outlines, clusters);
+  const tangled = new Set(entangled.map((one) => clusters.of(one)));
+  return [...groupBy(parts, ([first]) => clusters.of(first))].flatMap(([cluster, own]) => {
     const fit = fitTogether(own);
-    const isDoubtful = hasRivals
-      ? entangled.some((one) => clusters.of(one) === cluster) || !fit
-      : haveOtherHistories(own);
+    const isDoubtful = hasRivals ? tangled.has(cluster) || !fit : haveOtherHistories(own);
     const mayBeSeveralRuns = hasRivals || !fit;
     return (isDoubtful ? own.map((part) => [part]) : [own]).map((parts) => ({ parts, mayBeSeveralRuns }));
   });
 }
 
-/** Disjoint sets of processes. */
-class Clusters {
-  readonly #clusters = new Map<Outline, Cluster>();
-
-  constructor(clusters: readonly Cluster[]) {
-    for (const cluster of clusters) for (const one of cluster) this.#clusters.set(one, cluster);
-  }
-
-  get all(): readonly Cluster[] {
-    return [...new Set(this.#clusters.values())];
-  }
-
-  of(outline: Outline): Cluster {
-    return this.#clusters.get(outline) ?? [];
-  }
-
-  unite(a: Outline, b: Outline): void {
-    const united = [...new Set([...this.of(a), ...this.of(b)])];
-    for (const one of united) this.#clusters.set(one, united);
-  }
+/** If all nodes restart together, only their stored states tie the new processes to the old ones. */
+function uniteConsecutive(outlines: readonly Outline[], clusters: DisjointSets<Outline>): void {
+  const positions = new Map(outlines.map((one, i) => [one, i]));
+  const inOrder = (one: Outline): Cluster =>
+    clusters.of(one).toSorted((a, b) => Number(positions.get(a)) - Number(positions.get(b)));
+  const chains = [...livesInOrder(outlines).values()];
+  const pairs = Array.from(
+    { length: MAX_PREDECESSORS },
+    (_, distance) =>
+      chains.flatMap((lives) => lives.slice(distance + 1).map((life, i): Tie => [lives[i].outline, life.outline])),
+  );
+  // A cluster grows at most once in a round, so that a long chain of files is joined by halves.
+  const uniteSome = (candidates: readonly Tie[]): boolean => {
+    const grown = new Set<Cluster>();
+    const compared = new Map<Cluster, Set<Cluster>>();
+    for (const [a, b] of candidates) {
+      const [first, second] = [clusters.of(a), clusters.of(b)];
+      const known = entryOf(compared, first, () => new Set<Cluster>());
+      if (first === second || grown.has(first) || grown.has(second) || known.has(second)) continue;
+      known.add(second);
+      if (!areConsecutive(inOrder(a), inOrder(b)) && !areConsecutive(inOrder(b), inOrder(a))) continue;
+      clusters.unite(a, b);
+      grown.add(clusters.of(a));
+    }
+    return grown.size > 0;
+  };
+  while (pairs.some(uniteSome)) continue;
 }
 
 // ---- Files ----
@@ -82,7 +95,7 @@ function partsOf(outlines: readonly Outline[]): readonly Cluster[] {
   const files = [...groupBy(outlines, ({ log }) => log.file).values()];
   const chains = files.flatMap((file) => [...livesByNode(file).values()]);
   if (!isCreatedAgain(chains)) return files;
-  const parts = new Clusters(outlines.map((one) => [one]));
+  const parts = new DisjointSets(outlines.map((one) => [one]));
   for (const lives of chains) {
     lives.forEach((life, i) => {
       if (i > 0 && !beginsAnew(life, lives[0])) parts.unite(lives[i - 1].outline, life.outline);
@@ -115,25 +128,36 @@ function isCreatedAgain(chains: readonly (readonly Life[])[]): boolean {
 
 // ---- Messages ----
 
-/** The pairs of processes whose messages confirm each other, those with the most messages first. */
-function tiesOf(outlines: readonly Outline[], parts: Clusters): readonly (readonly [Outline, Outline])[] {
+/** A process, and one that has sent messages which it received. */
+type Tie = readonly [receiver: Outline, sender: Outline];
+
+/** The ties with the most messages come first. A mutual one has another in the opposite direction between its parts. */
+function tiesOf(
+  outlines: readonly Outline[],
+  parts: DisjointSets<Outline>,
+): { readonly mutual: readonly Tie[]; readonly oneWay: readonly Tie[] } {
   const lives = livesByNode(outlines);
   // If none of the messages from a node is in its only log, a match in the other direction is chance.
   const denies = ({ received }: Outline, sender: Outline): boolean => {
     const expected = received.filter(({ from }) => sender.lives.has(from) && lives.get(from)?.length === 1);
     return expected.length > 0 && expected.every(({ senders }) => senders.size === 0);
   };
-  return outlines
+  const samples = [...new Set(outlines.flatMap(({ received }) => received))];
+  const unique = new Set(samples.filter(({ senders }) => new Set([...senders].map((one) => parts.of(one))).size === 1));
+  const ties = outlines
     .flatMap((receiver) => {
-      const certain = [...new Set(receiver.received)].filter(({ senders }) =>
-        new Set([...senders].map((sender) => parts.of(sender))).size === 1
-      );
+      const certain = [...new Set(receiver.received)].filter((sample) => unique.has(sample));
       const bySender = groupBy(certain, ({ senders: [sender] }) => sender);
       return [...bySender].map(([sender, { length }]) => ({ receiver, sender, length }));
     })
     .filter(({ receiver, sender }) => !denies(sender, receiver))
     .sort((a, b) => b.length - a.length)
-    .map(({ receiver, sender }) => [receiver, sender]);
+    .map(({ receiver, sender }): Tie => [receiver, sender]);
+  const senders = new Map<Cluster, Set<Cluster>>();
+  for (const [receiver, sender] of ties) entryOf(senders, parts.of(receiver), () => new Set()).add(parts.of(sender));
+  const isMutual = ([receiver, sender]: Tie): boolean =>
+    senders.get(parts.of(sender))?.has(parts.of(receiver)) === true;
+  return { mutual: ties.filter(isMutual), oneWay: ties.filter((one) => !isMutual(one)) };
 }
 
 // ---- Stored states ----
@@ -150,6 +174,14 @@ function compareStarts(a: Life, b: Life): number {
 /** Whether two lives of a node start in the same state, and neither can have stored it for the other. */
 function areRivals(a: Life, b: Life): boolean {
   return compareStarts(a, b) === 0 && (isEmpty(a.start) || (a.hasWritten && b.hasWritten));
+}
+
+/** Whether some node has rivals in different parts. */
+function haveRivals(outlines: readonly Outline[], parts: DisjointSets<Outline>): boolean {
+  const lives = outlines.flatMap(({ lives }) => [...lives.values()]).filter((life) => areRivals(life, life));
+  return [...groupBy(lives, ({ rank, start }) => `${start.id} ${rank}`).values()].some(([first, ...others]) =>
+    others.some(({ outline }) => parts.of(outline) !== parts.of(first.outline))
+  );
 }
 
 /** The number of nodes that have a life in one cluster and its rival in the other. */

@@ -3,7 +3,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
+import { groupBy } from "../../../runtime/group_by.ts";
 import { entryOf } from "../../common/entry_of.ts";
+import { pushTo } from "../../common/push_to.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import { peerMessageOf } from "../log_event.ts";
@@ -77,9 +79,14 @@ export function outlinesOf(logs: readonly ProcessLog[], { onMerged, step }: Join
   }
   const nodes = logs.flatMap(({ starts }) => [...starts.keys()]);
   const hasOneLogPerNode = new Set(nodes).size === nodes.length;
+  /** By sender, the samples of each receiver. */
+  const samplesFrom = new Map<NodeId, (readonly Sample[])[]>();
+  for (const { received } of outlines) {
+    for (const [id, some] of groupBy(received, ({ from }) => from)) pushTo(samplesFrom, id, some);
+  }
   for (const outline of outlines) {
     const { events, starts } = outline.log;
-    const expected = outlines.map(({ received }) => received.filter(({ from }) => starts.has(from)));
+    const expected = hasOneLogPerNode ? [...starts.keys()].flatMap((id) => samplesFrom.get(id) ?? []) : [];
     const isConfirmed = (some: readonly Sample[]): boolean =>
       some.filter(({ senders }) => senders.size > 0).length >= Math.min(some.length, SUFFICIENT_SAMPLES);
     const fold = new LogFold("logged", step);
