@@ -56,7 +56,9 @@ testWithFiles("rotated files are read back to a node's first start", async () =>
 testWithFiles("a file that was rotated during a run fails no directory", async () => {
   const lacksHeader = logOf([1]).replace(/^.*\n/, "") + logOf([1], 3);
   const files = { "n1.jsonl": logOf([1], 5), "n1.jsonl.1": lacksHeader, "n1.jsonl.2": logOf([1]) };
-  assertEquals(await namesRead(files), ["n1.jsonl"]);
+  const folder = tempDirectory();
+  for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${name}`, text);
+  assertEquals((await run("replay", folder)).code, 0);
 });
 
 const RPCS = [

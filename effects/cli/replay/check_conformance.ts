@@ -23,6 +23,7 @@ import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
+import type { Conclusion } from "./verdict.ts";
 
 export interface ConformanceResult {
   readonly files: readonly { readonly file: string; readonly report: Report }[];
@@ -35,17 +36,18 @@ export interface ConformanceOptions {
   readonly json?: boolean;
   /** Default: the core's reducer. */
   readonly step?: StepFunction | undefined;
+  /** Gives the lines and the JSON fields that end the output, and the exit code. */
+  readonly conclude?: (result: ConformanceResult, hasPassed: boolean) => Conclusion;
 }
 
-/** Checks `files` and prints the results, followed by the lines from `extra`. */
+/** Checks `files` and prints the results. */
 export function checkConformance(
   files: readonly string[],
-  { json, step }: ConformanceOptions,
+  { conclude, json, step }: ConformanceOptions,
   output: Output,
-  extra: (judgement: ConformanceResult) => readonly string[] = () => [],
 ): TaskEither<Problem, ExitCode> {
   return pipe(
-    attempt(() => Promise.all(files.map(checkFile))), // report a missing file before any other output
+    attempt(() => Promise.all(files.map((file) => checkFile(file)))), // report a missing file before any other output
     TE.flatMap((sizes) =>
       withProgress(
         output,
@@ -54,9 +56,11 @@ export function checkConformance(
       )
     ),
     TE.map((judgement): ExitCode => {
-      if (json) output.out(JSON.stringify(toJson(judgement)));
-      else for (const line of [...conclusion(judgement), ...extra(judgement)]) output.out(line);
-      return isPassing(judgement.total) ? 0 : 1;
+      const hasPassed = isPassing(judgement.total);
+      const end = conclude?.(judgement, hasPassed);
+      if (json) output.out(JSON.stringify({ ...toJson(judgement), ...end?.json }));
+      else for (const line of [...conclusion(judgement), ...end?.lines ?? []]) output.out(line);
+      return end?.code ?? (hasPassed ? 0 : 1);
     }),
   );
 }
@@ -131,7 +135,7 @@ function show(value: unknown, limit: number): string {
   return text.length > limit ? `${text.slice(0, limit)}…` : text;
 }
 
-function toJson({ files, total, seconds }: ConformanceResult): unknown {
+function toJson({ files, total, seconds }: ConformanceResult): object {
   const tallies = ({ transitions, ready, init }: Report) => ({ transitions, ready, init });
   return {
     violations: [],

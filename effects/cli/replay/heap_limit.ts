@@ -5,6 +5,7 @@
 // collection changes process-wide state, so the library does not do it.
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { MAX_SAVED_LINE_CHARS } from "../../replay/message_log/saved/saved_log.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 
 const MIB = 2 ** 20;
@@ -21,10 +22,13 @@ const MIN_GROWTH_BYTES = 32 * MIB;
 /** Returns a function to call regularly while a log is read or checked. It throws a {@linkcode BadInput}. */
 export function heapGuard(): () => void {
   let collect: (() => void) | undefined;
+  let youngBytes: number | undefined;
   let threshold = oldBytes() + getHeapStatistics().external_memory + 2 * MIN_GROWTH_BYTES;
   return () => {
     const { external_memory: external, heap_size_limit: limit } = getHeapStatistics();
-    const [old, oldLimit] = [oldBytes(), Math.max(limit - MAX_YOUNG_BYTES, limit / 4)];
+    const old = oldBytes();
+    if (2 * old > limit - MAX_YOUNG_BYTES) youngBytes ??= measureYoungBytes();
+    const oldLimit = limit - (youngBytes ?? MAX_YOUNG_BYTES);
     if (old + external < threshold && old < MAX_USED_SHARE * oldLimit) return;
     if (collect === undefined) setFlagsFromString("--expose-gc");
     collect ??= runInNewContext("globalThis.gc");
@@ -33,6 +37,23 @@ export function heapGuard(): () => void {
     if (live >= MAX_USED_SHARE * oldLimit) throw tooLarge(Math.round(oldLimit / MIB));
     threshold = live + getHeapStatistics().external_memory + Math.max(MIN_GROWTH_BYTES, live);
   };
+}
+
+/** The longest line that can be read. Its parts, its whole text and its parsed values are in the heap at once. */
+export function maxLineChars(): number {
+  return Math.min(MAX_SAVED_LINE_CHARS, Math.floor(getHeapStatistics().heap_size_limit / 6));
+}
+
+/**
+ * The part of the limit that is reserved for new objects. It depends on how the limit was set, and V8 does not report
+ * it. But its three spaces for new objects grow to their full size while objects survive, which takes about 0.2 s.
+ */
+function measureYoungBytes(): number {
+  const block = new Array<number>(8_192).fill(0.5);
+  const survivors: number[][] = [];
+  for (let i = 0; i < 4_096; i++) survivors[i % 64] = block.slice();
+  const space = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_large_object_space");
+  return Math.min(MAX_YOUNG_BYTES, 3 * Math.ceil((space?.space_available_size ?? Infinity) / MIB) * MIB);
 }
 
 function oldBytes(): number {

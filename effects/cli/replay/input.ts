@@ -18,7 +18,8 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
-import { heapGuard } from "./heap_limit.ts";
+import { heapGuard, maxLineChars } from "./heap_limit.ts";
+import { describeSkipped } from "./verdict.ts";
 
 export interface InputOptions {
   /** The run to read from an etcd conformance recording, or the test of a log. */
@@ -37,13 +38,25 @@ export function openInput(
     findRecordings(paths, run),
     TE.flatMap((found) =>
       pipe(
-        readFiles(found, output, (count) => openFound(found, { verify, count, checkMemory: heapGuard() })),
+        readFiles(found, output, (count) =>
+          openFound(found, { verify, count, checkMemory: heapGuard(), maxLineChars: maxLineChars() })),
         TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
-        TE.tapIO((recordings) => () => joiningOf(recordings).forEach((line) => output.err(`note: ${line}`))),
+        TE.tapIO((recordings) => () =>
+          describeInput(found, recordings).forEach((line) =>
+            output.err(`note: ${line}`)
+          )
+        ),
         TE.map((recordings) => new CommandInput(found, recordings, output)),
       )
     ),
   );
+}
+
+/** Says which files were joined, and which files or steps are left out. */
+function describeInput(found: readonly FoundRecording[], recordings: readonly OpenRecording[]): readonly string[] {
+  const skipped = found.flatMap(({ skipped = [] }) => skipped).filter(({ mayHoldMessages }) => mayHoldMessages);
+  const losses = new Set(recordings.flatMap(({ story }) => story?.losses ?? []));
+  return [...joiningOf(recordings), ...describeSkipped(skipped), ...losses];
 }
 
 /** Runs `read` under a progress bar that follows the bytes read from `found`. */

@@ -36,6 +36,7 @@ export const replayOptions = {
   files: argumentList("[files...]", "message logs of any Raft, or recordings"),
   with: optional("<module>", `replay with ${otherVersionHelp}`, text),
   unfinished: flag("accept runs without an end record (the node crashed or is still running)"),
+  strict: flag("also exit with 1 if the check is incomplete, or if a hint shows that the host broke its contract"),
   json,
 };
 

@@ -33,30 +33,36 @@ import {
   type LogReport,
 } from "../../replay/message_log/report.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
-import { messageLogsIn } from "../../replay/open/log_files.ts";
-import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
-import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import { type OpenRecording, openRecordings, sizeOf } from "../../replay/open/open_recordings.ts";
+import type { FoundRecording, SkippedFile } from "../../replay/open/read_recordings.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { addSummary, emptySummary, type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { checkFile, readLines } from "../../runtime/input/reader.ts";
+import { readLines } from "../../runtime/input/reader.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { listInWords, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
-import { heapGuard } from "./heap_limit.ts";
+import { heapGuard, maxLineChars } from "./heap_limit.ts";
 import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
 import { shippedRecordings } from "./recordings.ts";
+import { conclude, type Conclusion, type Outcome } from "./verdict.ts";
 
 const MAX_LISTED_NODES = 12;
 
+/** The options, with the files that were found and those that are left out. */
+type FoundInput = Omit<ReplayOptions, "strict"> & {
+  readonly strict?: boolean;
+  readonly skipped?: readonly SkippedFile[];
+};
+
 /** The replay function for one input format. */
-type ReplayFiles = (options: ReplayOptions, output: Output, step?: Reducer) => TaskEither<Problem, ExitCode>;
+type ReplayFiles = (options: FoundInput, output: Output, step?: Reducer) => TaskEither<Problem, ExitCode>;
 
 const REPLAY_BY_FORMAT: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
   segments: replayNodes,
@@ -67,34 +73,23 @@ const REPLAY_BY_FORMAT: { readonly [F in FoundRecording["format"]]: ReplayFiles 
 
 /**
  * Runs `replay`, by default on the repository's recordings. Exits with 1 for a divergence, a safety violation or an
- * unfinished run, and with 2 if the input is unreadable.
+ * unfinished run, with `--strict` also for an incomplete check or a host's mistake, and with 2 if the input is unreadable.
  */
 export function replay(options: ReplayOptions, output: Output): TaskEither<Problem, ExitCode> {
   return pipe(
     TE.Do,
     TE.bindW("paths", () => options.files.length > 0 ? TE.right(options.files) : attempt(shippedRecordings)),
     TE.bindW("found", ({ paths }) => findAll(paths)),
-    TE.tap(({ found, paths }) => attempt(() => reportSkippedLogs(paths, found, output))),
     TE.bindW("replayFiles", ({ found }) => TE.fromEither(selectReplay(found))),
     TE.bindW("step", () => options.with === undefined ? TE.right(undefined) : loadReducer(options.with)),
-    TE.flatMap(({ found, replayFiles, step }) =>
-      replayFiles({ ...options, files: found.flatMap(({ files }) => files) }, output, step)
-    ),
+    TE.flatMap(({ found, replayFiles, step }) => {
+      const [files, skipped] = [found.flatMap(({ files }) => files), found.flatMap(({ skipped = [] }) => skipped)];
+      for (const { file, reason } of skipped.filter(({ mayHoldMessages }) => mayHoldMessages)) {
+        output.err(`warning: ${file} was not checked: ${reason}.`);
+      }
+      return replayFiles({ ...options, files, skipped }, output, step);
+    }),
   );
-}
-
-/** Beside raftfold's own files, a directory's other logs are not read, because they belong to another run. */
-async function reportSkippedLogs(
-  paths: readonly string[],
-  found: readonly FoundRecording[],
-  output: Output,
-): Promise<void> {
-  const read = new Set(found.flatMap(({ files }) => files));
-  for (const path of paths.filter((path) => !read.has(path))) {
-    for (const log of await messageLogsIn(path, 0)) {
-      if (!read.has(log)) output.err(`warning: ${log} is in another format and was not checked. Replay it separately.`);
-    }
-  }
 }
 
 function selectReplay(found: readonly FoundRecording[]): Either<Problem, ReplayFiles> {
@@ -109,7 +104,7 @@ function selectReplay(found: readonly FoundRecording[]): Either<Problem, ReplayF
 
 /** Replays node recordings. `step` defaults to the core's reducer. */
 export function replayNodes(
-  { files, json, unfinished }: ReplayOptions,
+  { files, json, skipped = [], strict = false, unfinished }: FoundInput,
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
@@ -122,17 +117,42 @@ export function replayNodes(
     ),
     TE.map(({ replayed, total }): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
+      const open = unfinished ? [] : unfinishedRuns(replayed);
+      const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, strict);
       if (json) {
-        output.out(
-          JSON.stringify({ ...replayResultToJson(replayed.map(withDetails), total, seconds), violations: [] }),
-        );
+        const result = replayResultToJson(replayed.map(withDetails), total, seconds);
+        output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
       }
       for (const line of describeSummary(total, seconds)) say(line);
-      const open = unfinished ? [] : unfinishedRuns(replayed);
       for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
-      return open.length > 0 || replayed.some(({ differences }) => differences.length > 0) ? 1 : 0;
+      end.lines.forEach(say);
+      return end.code;
     }),
   );
+}
+
+const ONLY_STEPS_COMPARED = "Steps were compared with the recordings, and no safety rule was checked. " +
+  "To check those, run export --to log and replay its output.";
+
+function outcomeOfRecordings(
+  replayed: readonly ReplayResult[],
+  unfinished: readonly CutEnd[],
+  total: RunSummary,
+): Omit<Outcome, "skipped"> {
+  const differences = replayed.reduce((sum, { differences }) => sum + differences.length, 0);
+  return {
+    failures: [
+      ...differences > 0 ? [`the reducer differs in ${many(differences, "run")}`] : [],
+      ...unfinished.length > 0 ? [`the end record is missing in ${many(unfinished.length, "run")}`] : [],
+    ],
+    omissions: replayed.flatMap(({ name, summary: { leftOut, unreachable } }) => [
+      ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
+      ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
+    ]),
+    hostHints: [],
+    success: `Replayed ${many(total.steps, "step")} without a difference.`,
+    scope: ONLY_STEPS_COMPARED,
+  };
 }
 
 /** The result for one recording, with details of its diverging steps. */
@@ -189,11 +209,22 @@ function withDetails({ cuts, name, summary, wrong }: DetailedReplayResult): Repl
 // `replay` for etcd conformance recordings: checks them like `conform`, and adds statistics.
 
 function replayEtcd(
-  { files, json }: ReplayOptions,
+  { files, json, skipped = [], strict = false }: FoundInput,
   output: Output,
   step?: StepFunction,
 ): TaskEither<Problem, ExitCode> {
-  return checkConformance(files, { json, step }, output, summary);
+  const concludeWith = (result: ConformanceResult, hasPassed: boolean): Conclusion => {
+    const end = conclude({
+      failures: hasPassed ? [] : ["the reducer does not conform"],
+      omissions: [],
+      hostHints: [],
+      skipped,
+      success: "The reducer conforms.",
+      scope: ONLY_STEPS_COMPARED,
+    }, strict);
+    return { ...end, lines: [...summary(result), ...end.lines] };
+  };
+  return checkConformance(files, { json, step, conclude: concludeWith }, output);
 }
 
 function summary({ total, seconds }: ConformanceResult): readonly string[] {
@@ -226,17 +257,19 @@ interface FoldedLog {
   readonly nodes: readonly Node[];
   /** The nodes that received a message, as the log names them. */
   readonly receivers: string;
+  /** The kinds of the hints that name a broken rule of the contract for hosts. */
+  readonly hostHints: readonly string[];
 }
 
 /** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
 function replayLogs(
-  { files, json }: ReplayOptions,
+  { files, json, skipped = [], strict = false }: FoundInput,
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
   const began = performance.now();
   return pipe(
-    attempt(async () => (await Promise.all(files.map(checkFile))).reduce((sum, size) => sum + size, 0)),
+    attempt(() => sizeOf({ name: "", format: "log", files })),
     TE.flatMap((bytes) => withProgress(output, 2 * bytes, (bar) => attempt(() => foldFiles(files, step, bar)))),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
@@ -244,6 +277,7 @@ function replayLogs(
       for (const { story } of logs) addSummary(total, story.summary);
       const violations = logs.flatMap(({ report }) => report.violations);
       const hints = logs.flatMap(({ report }) => report.hints);
+      const end = conclude({ ...outcomeOfLogs(logs), skipped }, strict);
       if (json) {
         output.out(
           JSON.stringify({
@@ -251,17 +285,33 @@ function replayLogs(
             recordings: logs.map(toJson),
             violations,
             hints,
+            ...end.json,
           }),
         );
       } else {
         // The totals count the reducer's steps, which say nothing about another implementation.
         const totals = logs.some(({ report }) => report.isIllustration) ? [] : describeSummary(total, seconds);
         const joining = describeJoining(logs.map(({ joining }) => joining));
-        for (const line of [...joining, ...logs.flatMap(formatLog), ...totals]) output.out(line);
+        for (const line of [...joining, ...logs.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
       }
-      return violations.length > 0 || logs.some(({ story }) => story.objections.count > 0) ? 1 : 0;
+      return end.code;
     }),
   );
+}
+
+function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
+  const rules = new Set(logs.flatMap(({ report }) => report.violations.map(({ rule }) => rule)));
+  const objections = logs.reduce((sum, { story }) => sum + story.objections.count, 0);
+  const messages = logs.reduce((sum, { report }) => sum + report.messages, 0);
+  return {
+    failures: [
+      ...rules.size > 0 ? [`the run breaks ${listInWords([...rules])}`] : [],
+      ...objections > 0 ? [`the reducer objects to ${many(objections, "input")}`] : [],
+    ],
+    omissions: logs.flatMap(({ report }) => report.incompleteBecause ?? []),
+    hostHints: logs.flatMap(({ hostHints }) => hostHints),
+    success: `No safety rule is broken in ${many(messages, "message")}.`,
+  };
 }
 
 /** The number of checked lines between two updates of the progress bar. */
@@ -274,13 +324,13 @@ async function foldFiles(
   bar: Progress,
 ): Promise<readonly FoldedLog[]> {
   const counts = files.map(() => ({ bytes: 0, lines: 0 }));
-  const total = (unit: "bytes" | "lines"): number => counts.reduce((sum, count) => sum + count[unit], 0);
+  const total = { bytes: 0, lines: 0 };
   let [checkedLines, latestLine, mergedLines] = [0, 0, 0];
   const checkMemory = heapGuard();
   const showProgress = (): void => {
     checkMemory();
-    const share = (checkedLines + mergedLines) / (total("lines") || 1) / (mergedLines > 0 ? 2 : 1);
-    bar.show(Math.round(total("bytes") * (1 + Math.min(1, share))), total("lines"));
+    const share = (checkedLines + mergedLines) / (total.lines || 1) / (mergedLines > 0 ? 2 : 1);
+    bar.show(Math.round(total.bytes * (1 + Math.min(1, share))), total.lines);
   };
   const onProgress = (merged: number): void => {
     mergedLines += merged;
@@ -289,13 +339,17 @@ async function foldFiles(
   await bar.ready();
   const sources = files.map((name, i): LogSource => ({
     name,
+    maxLineChars: maxLineChars(),
     async *open(options) {
       const count = { bytes: 0, lines: 0 };
       for await (const lines of readLines(name, count, options)) {
         yield lines;
         // A file is read several times, but only its longest pass counts.
         count.lines += lines.length;
-        if (count.lines > counts[i].lines) counts[i] = count;
+        if (count.lines <= counts[i].lines) continue;
+        total.bytes += count.bytes - counts[i].bytes;
+        total.lines += count.lines - counts[i].lines;
+        counts[i] = { ...count };
       }
     },
   }));
@@ -329,7 +383,8 @@ async function foldFiles(
       : sorted.length > MAX_LISTED_NODES
       ? many(sorted.length, "node")
       : names.inText(nodesInWords(sorted));
-    return { name: report.file, isRecorded, joining, story: folds[i].story, report, nodes, receivers };
+    const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
+    return { name: report.file, isRecorded, joining, story: folds[i].story, report, nodes, receivers, hostHints };
   });
 }
 

@@ -34,13 +34,15 @@ export const replayCommand = command({
     "Checks a message log against Raft's safety rules, names the line that breaks one, and gives hints about why there " +
     "is no leader or no progress. It reads the logs of raftfold, TinyKV, etcd, raft-rs and hashicorp/raft, and any RPCs " +
     "with the Raft paper's fields. The format is detected, and unrelated lines are skipped. The logs " +
-    "of one cluster's nodes, given as files, a pattern or a directory, are checked as one run. For recordings (serve " +
-    "--record), compares every step with the recorded outcome. Without files, replays tests/recordings. Exits with 1 " +
-    "for a violation or difference.",
+    "of one cluster's nodes, given as files, a pattern or a directory, are checked as one run, also if they were " +
+    "rotated or come from Docker, Kubernetes or journald. For recordings (serve --record), compares every step with " +
+    "the recorded outcome. Without files, replays tests/recordings. The last line is the verdict: passed, failed or " +
+    "incomplete. Exits with 1 for a violation or difference.",
   examples: [
     "deno task replay",
     "deno task replay log.jsonl",
     "deno task replay logs",
+    "deno task replay --strict logs",
     "deno task replay tinykv-test.log",
     "deno task replay node1.log node2.log node3.log",
     "deno task replay data/recording --unfinished",

@@ -2,10 +2,13 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Gap } from "../checks/safety/gaps.ts";
+import { step as coreStep } from "../../../core/step.ts";
+import { withQuickCampaigns } from "../common/unapplied_changes.ts";
+import type { Gap, SkippedRules } from "../checks/safety/gaps.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { initialStates, inputsFor } from "./foreign/illustration.ts";
 import { isFromPeer } from "../common/message_origin.ts";
+import { hasObjection, missesLostReport } from "./join/holes.ts";
 import type { Reducer } from "../recording/run.ts";
 import { changesMembership, checkWithVoters } from "../checks/safety/check_message.ts";
 import { ElectionReview } from "../checks/safety/election_review.ts";
@@ -67,6 +70,8 @@ export interface GroupOptions extends ReplayHooks {
   readonly exactTerms: boolean;
   /** What `fuzz` knows about the run, if it wrote the log. */
   readonly driven?: DrivenRun | undefined;
+  /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
+  readonly unfolded?: Events | undefined;
   /** Whether a test may call handlers in the name of a leader that does not exist. */
   readonly allowsOutsiders: boolean;
   /** What was added to the log's indexes, so that they count from 1. */
@@ -89,6 +94,8 @@ export interface GroupOptions extends ReplayHooks {
   } | null;
   readonly names: NodeNames;
   readonly describeLine: (line: number, word?: string) => string;
+  /** In a log of `recordLog`, the distance from a line to the next place in its file at which lines may be lost. */
+  readonly linesToSeam: (line: number) => number;
 }
 
 export interface GroupViolation extends FoundViolation {
@@ -102,14 +109,6 @@ interface GroupLeader {
   readonly term: number;
   readonly node: NodeId;
   readonly line: number;
-}
-
-/** @ignore */
-export interface SkippedRules {
-  readonly rules: readonly SafetyRule[];
-  readonly gap: Gap;
-  /** Whether the gap makes the whole log partial. */
-  readonly isPartial: boolean;
 }
 
 export interface GroupResult {
@@ -126,6 +125,10 @@ export interface GroupResult {
   readonly leaders: readonly GroupLeader[];
   readonly skippedRules: readonly SkippedRules[];
   readonly notes: readonly string[];
+  /** Those of the notes that say what was not checked. */
+  readonly omissions: readonly string[];
+  /** Whether a node has refused an input or stopped with a fault, in a state that is known. */
+  readonly hasObjection: boolean;
   /** The reducer's states after the last event. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
@@ -134,12 +137,30 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const check = new GroupCheck(events, options);
   events.forEach((event, i) => check.take(event, i));
   const applied = checkApplied(withStatements(events, options), options);
-  const disorder = options.driven === undefined ? [] : checkOrder(events, options.driven, options.indexOffset);
-  check.finish([...disorder.map((found) => withSilentEntry(found, events, options)), ...applied.violations]);
+  const order = options.driven && checkOrder(events, options.driven, options.indexOffset);
+  check.skippedRules.push(...order?.skipped ?? []);
+  check.finish([
+    ...(order?.violations ?? []).map((found) => withSilentEntry(found, events, options)),
+    ...applied.violations,
+  ]);
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  return { gap, violations, deviations, hints, hostHints, voters, leaders, skippedRules, notes, nodes };
+  const { hasObjection, omissions } = check;
+  return {
+    gap,
+    violations,
+    deviations,
+    hints,
+    hostHints,
+    voters,
+    leaders,
+    skippedRules,
+    notes,
+    omissions,
+    hasObjection,
+    nodes,
+  };
 }
 
 /** The events for a check that has nothing to do unless the log has statements. */
@@ -153,9 +174,15 @@ const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-lo
 /** The rules that need to know exactly what each follower has acknowledged. */
 const FOLLOWER_RULES = COMPLETE_LOG_RULES.filter((rule) => !MAJORITY_RULES.includes(rule));
 
+/** The rules that cannot be checked where a log of `recordLog` has no header. */
+const FOLD_RULES: readonly SafetyRule[] = [...COMPLETE_LOG_RULES, "contradicts-reducer", "invariant"];
+
 const STATE_THE_START = " If the nodes start empty, print the line `raftfold: voters A B C` before the first message.";
 
 const MAX_DEVIATIONS_PER_KIND = 100;
+
+/** A lost request or acknowledgement is missed within a few rounds of messages. */
+const SEAM_DELIVERIES = 50;
 
 class GroupCheck implements GroupResult {
   readonly gap: Gap | null;
@@ -166,6 +193,8 @@ class GroupCheck implements GroupResult {
   readonly leaders: GroupLeader[] = [];
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
+  readonly omissions: string[] = [];
+  hasObjection = false;
   readonly #options: GroupOptions;
   readonly #survey: Survey;
   readonly #majorities: Majorities;
@@ -211,6 +240,9 @@ class GroupCheck implements GroupResult {
   /** By line, why an acknowledgement proves nothing about its sender. */
   readonly #doubtfulAcks = new Map<number, Gap>();
   readonly #electionReview = new ElectionReview();
+  /** The places so far at which lines may be lost, each with the number of deliveries before it. */
+  readonly #seams: { readonly line: number; readonly deliveries: number }[] = [];
+  #deliveries = 0;
   #evidence: Evidence;
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
@@ -237,8 +269,9 @@ class GroupCheck implements GroupResult {
     // A log that only states what is applied has no messages for these rules to miss.
     if (events.every(isStatement)) {
       this.notes.push("Where no message is logged, only the applied commands are compared.");
-    } else if (this.gap !== null) this.#skip(COMPLETE_LOG_RULES, this.gap, true);
-    else if (majorities.gap !== null) this.#skip(MAJORITY_RULES, majorities.gap);
+    } else if (this.gap !== null) {
+      this.#skip(this.gap.kind === "noHeader" ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
+    } else if (majorities.gap !== null) this.#skip(MAJORITY_RULES, majorities.gap);
     const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
     this.#evidence = {
       ...evidence,
@@ -248,7 +281,7 @@ class GroupCheck implements GroupResult {
       checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
     };
     if (this.gap === null) this.#allowForGaps();
-    this.#fold = new LogFold(native?.disk ?? "instant", options.step);
+    this.#fold = new LogFold(native?.disk ?? "instant", options.step ?? withQuickCampaigns(coreStep));
     this.#hostCheck = native?.isRecorded ? new HostCheck(native.isJoined) : null;
     this.#reducerCheck = native === null ? null : new ReducerCheck({
       ...native,
@@ -257,7 +290,8 @@ class GroupCheck implements GroupResult {
       mayBeLost: (_, line) => line === this.#unconfirmedLine,
       sends: this.#sends,
       report: (violation) => this.#report(violation),
-      note: (text) => this.notes.push(text),
+      // The replayed states of a recorded log are exact, unless it lacks lines.
+      note: (text) => native.isRecorded ? this.#omit(text) : this.notes.push(text),
       describeLine,
     });
   }
@@ -297,6 +331,7 @@ class GroupCheck implements GroupResult {
     if ("status" in happened) this.#checkStatus(node, happened.status, line);
     if ("possibleVote" in happened) this.#evidence = creditVote({ ...this.#evidence, line }, happened.possibleVote);
     if ("doubt" in happened) this.#doubt(happened.doubt, line);
+    if ("seam" in happened) this.#seams.push({ line, deliveries: this.#deliveries });
     if ("violation" in happened) this.#report(happened.violation);
     // The line may have held a step, such as a vote, that later steps depend on.
     if (isUnreadable(event)) this.#steps = new StepChecker();
@@ -312,9 +347,10 @@ class GroupCheck implements GroupResult {
   finish(applied: readonly FoundViolation[]): void {
     const { violations } = this;
     if (this.#options.native?.isJoined) this.#review();
+    if (this.#options.unfolded !== undefined) this.#checkUnfolded(this.#options.unfolded);
     if (violations.length === 0) this.#reducerCheck?.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
-    if (this.#reducerCheck?.hasWrongStart === false) this.hostHints = this.#hostCheck?.finish() ?? [];
+    if (this.#reducerCheck?.hasWrongStart === false) this.#finishHostCheck();
     // No set of voters makes a run correct that has such a violation anyway.
     if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
       for (const [found, at] of this.#doubted.toReversed()) {
@@ -329,6 +365,20 @@ class GroupCheck implements GroupResult {
     this.violations.sort((a, b) => a.line - b.line);
   }
 
+  #finishHostCheck(): void {
+    const { describeLine, linesToSeam } = this.#options;
+    const hints = this.#hostCheck?.finish() ?? [];
+    this.hostHints = hints.filter((hint) => !missesLostReport(hint, linesToSeam));
+    for (const { evidence: [{ line }], kind, message } of hints.filter((hint) => !this.hostHints.includes(hint))) {
+      this.#omit(
+        `Lines may be lost in the rotation after ${
+          describeLine(line)
+        }, as copytruncate can cause. Otherwise the host ` +
+          `would get the hint ${kind}: ${message}. If none is lost, concatenate the files.`,
+      );
+    }
+  }
+
   /** The order of concurrent events in a joined run is arbitrary, so a proof may be complete only at its end. */
   #review(): void {
     const { violations } = this;
@@ -337,6 +387,19 @@ class GroupCheck implements GroupResult {
       if (!violations.some(({ line, rule }) => line === found.line && rule === found.rule)) this.#report(found);
     }
     violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** The rules that argue from no missing message need neither states nor an order. */
+  #checkUnfolded(events: Events): void {
+    if (events.length === 0) return;
+    this.#skip(FOLD_RULES, { kind: "unfolded", line: events.get(0).line });
+    this.#assume({ complete: false });
+    for (const event of events) {
+      const message = peerMessageOf(event);
+      if (message === null || this.violations.length >= MAX_VIOLATIONS) continue;
+      const compared = withChangesAsCommands(message);
+      this.#check(message.from, message.term, event.line, (evidence) => checkWithVoters(evidence, compared));
+    }
   }
 
   /** Adds the leaders that share a term with another, but have shown in no message. */
@@ -458,7 +521,9 @@ class GroupCheck implements GroupResult {
         this.#majorities.addConfiguration(configuration);
       }
     }
-    this.#options.onEvent?.(event, steps, this.#reducerCheck?.hasWrongStart === false);
+    const isExact = this.#reducerCheck?.hasWrongStart === false;
+    this.hasObjection ||= isExact && steps.some(hasObjection);
+    this.#options.onEvent?.(event, steps, isExact);
   }
 
   #checkDelivery(message: Message, line: number): void {
@@ -468,6 +533,7 @@ class GroupCheck implements GroupResult {
       }
     }
     if (!isFromPeer(message) || this.violations.length >= MAX_VIOLATIONS) return;
+    this.#deliveries++;
     if (this.#options.played.has(message.from)) this.#playedLines.add(line);
     this.#checkMerge(message, line);
     this.#current = message;
@@ -509,7 +575,7 @@ class GroupCheck implements GroupResult {
   #check(node: NodeId, term: number, line: number, check: (evidence: Evidence) => CheckResult): void {
     const before = this.#evidence;
     const [after, violations] = check({ ...before, line });
-    if (violations.length > 0 && this.#creditMissingStart(violations, line, check)) {
+    if (violations.length > 0 && (this.#creditMissingStart(violations, line, check) || this.#doubtSeam(violations))) {
       return this.#check(node, term, line, check);
     }
     this.#evidence = after;
@@ -547,11 +613,32 @@ class GroupCheck implements GroupResult {
     const excused = found.find(({ rule }) => !remaining.some((one) => one.rule === rule));
     if (excused !== undefined && !this.#playedLines.has(line)) {
       const remedy = native === null ? STATE_THE_START : "";
-      this.notes.push(
+      this.#omit(
         `The log may lack its first lines. Otherwise ${describeLine(line)} would break the rule ${excused.rule}: ` +
           `${describeViolation(excused.facts)}.${remedy}`,
       );
     }
+    return true;
+  }
+
+  /** Turns off the rules for complete logs if lines that were lost in a rotation may explain a violation. */
+  #doubtSeam(found: readonly FoundViolation[]): boolean {
+    const seam = this.#seams.at(-1);
+    if (seam === undefined || !this.#evidence.assumptions.complete) return false;
+    const isNear = this.#deliveries - seam.deliveries <= SEAM_DELIVERIES;
+    // An append that replaces an entry may be lost long before the node shows its log.
+    const isExplained = ({ evidence, rule }: FoundViolation): boolean =>
+      COMPLETE_LOG_RULES.includes(rule) &&
+      (isNear || (DURABILITY_RULES.includes(rule) && evidence.some(({ line }) => line < seam.line)));
+    if (!found.every(isExplained)) return false;
+    const [[excused], { describeLine }] = [found, this.#options];
+    this.#omit(
+      `Lines may be lost before ${describeLine(seam.line)}, as copytruncate can cause. Otherwise ` +
+        `${describeLine(excused.line)} would break the rule ${excused.rule}: ${describeViolation(excused.facts)}. ` +
+        "If none is lost, concatenate the files.",
+    );
+    this.#skip(COMPLETE_LOG_RULES, { kind: "rotated", line: seam.line, isOnset: true });
+    this.#assume({ complete: false });
     return true;
   }
 
@@ -606,8 +693,9 @@ class GroupCheck implements GroupResult {
     if (earlier !== undefined && term <= earlier) return;
     this.#lostStepTerms.set(node, term);
     if (this.gap === null) this.#evidence = this.#survey.creditLostMessages(this.#evidence, earlier ?? 0, term, node);
-    if (earlier !== undefined) return;
-    this.notes.push(
+    // The report says where such steps are.
+    if (earlier !== undefined || this.#options.unfolded?.some((event) => event.node === node)) return;
+    this.#omit(
       `The log of node ${node} lacks some steps, as ${this.#options.describeLine(line)} is the first to show. ` +
         "They are assumed to be correct. To lose none when a process is killed, write each line before step returns.",
     );
@@ -626,6 +714,11 @@ class GroupCheck implements GroupResult {
 
   #assume(change: Partial<Evidence["assumptions"]>): void {
     this.#evidence = { ...this.#evidence, assumptions: { ...this.#evidence.assumptions, ...change } };
+  }
+
+  #omit(note: string): void {
+    this.notes.push(note);
+    this.omissions.push(note);
   }
 
   #skip(rules: readonly SafetyRule[], gap: Gap, isPartial: boolean = false): void {

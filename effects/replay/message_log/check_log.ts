@@ -42,13 +42,16 @@ import {
   type NodeNames,
   peerMessageOf,
 } from "./log_event.ts";
-import { mergeConcatenated } from "./merge.ts";
+import { mergeConcatenated, mergeInterleaved } from "./merge.ts";
 import { splitRuns } from "./split_runs.ts";
 import { mayBeVoter } from "./statements.ts";
 
 /** A file, or several merged ones, after parsing. */
-export interface ParsedLog
-  extends Pick<GroupOptions, "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "names" | "native"> {
+export interface ParsedLog extends
+  Pick<
+    GroupOptions,
+    "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "linesToSeam" | "names" | "native"
+  > {
   readonly name: string;
   readonly events: Events;
   readonly tests: readonly LoggedTest[];
@@ -61,6 +64,8 @@ export interface ParsedLog
   readonly isCommitAmbiguous: boolean;
   /** Whether the events of several files are already merged. */
   readonly isMerged: boolean;
+  /** Whether a collector has put the messages of several processes into one file, in an order of its own. */
+  readonly isInterleaved: boolean;
 }
 
 /**
@@ -83,6 +88,8 @@ export interface LogStory extends LogLines {
   readonly groups: readonly CheckedGroup[];
   readonly names: NodeNames;
   readonly joining: Joining;
+  /** Says where the saved files have lost lines. */
+  readonly losses: readonly string[];
 }
 
 /**
@@ -110,6 +117,8 @@ export interface LogLines {
   readonly describeLine: (line: number, word?: string) => string;
   /** Whether the logs of several processes were joined. The lines of events then count the steps of the whole run. */
   readonly isJoined: boolean;
+  /** Whether they were joined or rotated, so that only `locate` gives the line of an event. */
+  readonly isRenumbered: boolean;
 }
 
 export interface CheckedLog {
@@ -206,7 +215,9 @@ function checkSection(
   const gap = log.gap ?? section.gap ?? (lacksSnapshots ? { kind: "noSnapshots" } as const : null);
   const driven = log.isMerged ? undefined : section.driven;
   const isOneRun = format === "raftfold" || driven !== undefined;
-  const merged = log.isMerged || isOneRun ? null : mergeConcatenated(logged);
+  const merged = log.isMerged || isOneRun
+    ? null
+    : mergeConcatenated(logged) ?? (log.isInterleaved ? mergeInterleaved(logged) : null);
   const isRegrouped = merged !== null && merged !== logged;
   const check = (all: Events): readonly CheckedGroup[] => {
     const ids = new Set<NodeId>(log.native?.nodes);
@@ -232,6 +243,7 @@ function checkSection(
       ...hooks,
       gap,
       driven,
+      unfolded: section.unfolded,
       exactTerms: log.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
       allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
       played,
@@ -263,7 +275,10 @@ function checkSection(
     }
     return check(logged.filter(({ happened }) => "step" in happened));
   }
-  if (isRegrouped) notes.add("The lines are grouped by node, so they were merged by cause and time.");
+  if (isRegrouped) {
+    const order = log.isInterleaved ? "come from several processes" : "are grouped by node";
+    notes.add(`The lines ${order}, so they were merged by cause and time.`);
+  }
   if (isUntitled && logged.length > 0) {
     notes.add(
       "The test runner does not show where each test begins, so that was inferred, which can hide a bug. " +

@@ -7,17 +7,26 @@ import { SUPPORTED_FORMATS } from "./formats.ts";
 import { statementOf } from "./statements.ts";
 import { isTraceLine, TestReader } from "./test_output.ts";
 import { isUnreadable, type LogEvent, NodeNames } from "./log_event.ts";
-import { RECORDED_HEADER_START, recordedHeaderStart } from "./native/log_line.ts";
-import { isRecordedLine, LogReader, RECORDED_STEP } from "./native/log_reader.ts";
-import type { StatedLogs } from "./native/stated_logs.ts";
+import { isRecordedLine, RECORDED_HEADER_START, RECORDED_STEP, recordedHeaderStart } from "./native/log_line.ts";
+import { isRecordedStep, LogReader } from "./native/log_reader.ts";
+import type { SavedLine } from "./saved/saved_line.ts";
+import type { Passes, SavedLog } from "./saved/saved_log.ts";
 
-/** One pass over the lines of a file, which avoids holding its text in memory. */
-export interface Pass {
-  /** Whether invalid UTF-8 is an error. Other programs' logs may contain any bytes. */
-  readonly isStrict: boolean;
-  /** Returns false to end the pass early. */
-  readonly take: (line: string) => boolean;
-}
+export type ReaderChoice =
+  | {
+    readonly kind: "native";
+    /** Whether `recordLog` wrote it, so that a killed process may have left half a line. */
+    readonly isRecorded: boolean;
+    /** Whether other programs' lines are among those of `recordLog`, or its header may be missing. */
+    readonly skipsText: boolean;
+  }
+  | {
+    readonly kind: "foreign";
+    /** Why the log is not read as a native one, although it resembles one. */
+    readonly note: string | null;
+    /** Whether it has lines of `recordLog`, most of which this reader skips. */
+    readonly hasRecordedLines: boolean;
+  };
 
 /** The error for a file without messages. */
 export class NoMessages extends BadInput {
@@ -26,11 +35,16 @@ export class NoMessages extends BadInput {
   }
 }
 
-export function noMessagesError(file: string, unreadableLine = 0, hasDamagedMessage = false): BadInput {
-  const near = unreadableLine === 0
-    ? ""
-    : ` Line ${unreadableLine} looks like one, but its nodes or fields are not recognized. A message must name its sender and its receiver.`;
-  return new NoMessages(`${file}: no Raft messages found.${near} ${SUPPORTED_FORMATS}.`, hasDamagedMessage);
+/** `cause` says in a sentence why the messages that the file seems to have cannot be read. */
+export function noMessagesError(file: string, cause = "", hasDamagedMessage = false): BadInput {
+  return new NoMessages(
+    `${file}: no Raft messages found. ${cause}${cause && " "}${SUPPORTED_FORMATS}.`,
+    hasDamagedMessage,
+  );
+}
+
+export function describeCut(width: number): string {
+  return `The lines seem to be cut or wrapped at ${width} characters. Save the output to a file, without a console.`;
 }
 
 /** The native format also accepts the paper's names. */
@@ -49,11 +63,11 @@ const LOOSE_MESSAGE =
 const NATIVE_START = /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/;
 /** The field of a native header that `recordLog` always writes, beside `nodes` or on a line of its own. */
 const DISK_FIELD = /^[\s[]*(?:\{(?=.*"nodes").*)?"disk"\s*:\s*"(?:logged|instant)"/i;
-/** The header of `recordLog`, after a prefix or a banner. */
-const EMBEDDED_HEADER = /\{"version":"1\.\d+","nodes":\[/;
-const MAX_BANNER_LINES = 100;
+/** A header of `recordLog`, or an input that only it logs, anywhere in a line or in one of its strings. */
+const EMBEDDED_HEADER = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
+const RECORDED_INPUT = /"message\\*":\{\\*"type\\*":\\*"(?:Tick\\*",\\*"random|Persisted|Applied)\\*"/;
 const NODE_LIST = /^[\s[{]*"nodes": ?\[/;
-const GO_FAILURE = /^--- FAIL: |"Action":"fail"|^panic: /;
+const GO_FAILURE = /^--- FAIL: |^panic: /;
 
 /** What one line shows. */
 type Fact =
@@ -72,6 +86,12 @@ type Fact =
   | "invalidLenient"
   /** The first object has the field `disk` of a native header. */
   | "diskField"
+  /** A whole line is the header of `recordLog`, and the text before it has neither messages nor tests. */
+  | "recordedHeader"
+  /** The same for one of its steps. After a header, the step must be the next line with a message. */
+  | "recordedStep"
+  /** A collector has handled the line. */
+  | "collected"
   | "foreignMessage"
   | "protobuf"
   /** An RPC with the paper's fields, before any header. */
@@ -83,10 +103,7 @@ type Fact =
   | "unreadable"
   | "marker"
   | "embeddedHeader"
-  /** A whole line is the header of `recordLog`, and the text before it has neither messages nor tests. */
-  | "headerAfterBanner"
-  /** The next line with a message is one of `recordLog` too. */
-  | "stepAfterBanner"
+  | "embeddedInput"
   | "trace"
   | "nodeList"
   | "looseHeader"
@@ -108,84 +125,105 @@ interface Facts {
  *
  * With `isStrict`, it is not enough for a native log to be valid once remarks and quoted ids are allowed.
  */
-export function* chooseReader(
-  file: string,
-  names: NodeNames,
-  statedLogs: StatedLogs,
-  isStrict: boolean,
-): Generator<Pass, LogReader | ForeignReader> {
-  const facts = new FactCollector(file, isStrict);
-  yield {
-    isStrict: false,
-    take: (text) => {
-      facts.take(text);
-      return !isDecided(facts);
-    },
-  };
-  if (facts.seen.has("stepAfterBanner")) {
-    const skipsText = yield* hasOnlyUnrelatedText(file);
-    return skipsText ? new LogReader(file, { statedLogs, skipsText }) : foreignReader(file, names, facts);
+export function* chooseReader(log: SavedLog, isStrict: boolean): Passes<ReaderChoice> {
+  const facts = new FactCollector(log.name, isStrict);
+  const { seen } = facts;
+  yield* log.read((line) => {
+    facts.take(line);
+    return !isDecided(facts);
+  });
+  const isRecorded = seen.has("recordedHeader");
+  const isCollected = seen.has("collected");
+  if (seen.has("recordedStep") || (isRecorded && (isCollected || log.isRotated))) {
+    const { hasOnlyUnrelatedText, isProgramOutput } = yield* surveyRecordedLines(log);
+    if (hasOnlyUnrelatedText && isProgramOutput) return { kind: "native", isRecorded: true, skipsText: true };
+    if (isRecorded && (isCollected || !seen.has("diskField"))) return foreignChoice(log, facts, true);
   }
-  if (facts.seen.has("diskField") || isValidNative(facts) || isMistypedNative(facts)) {
-    return new LogReader(file, { statedLogs });
-  }
-  if (hasForeignContent(facts)) return foreignReader(file, names, facts);
-  if (resemblesNative(facts)) return new LogReader(file, { statedLogs });
-  throw noMessagesError(file, facts.seen.get("unreadable"), facts.seen.has("damagedMessage"));
+  // A collector's output is rarely handwritten, so messages between peers alone do not make it a native log.
+  const isNative = isCollected ? hasNativeInputs(facts) : isValidNative(facts) || isMistypedNative(facts);
+  if (seen.has("diskField") || isNative) return { kind: "native", isRecorded, skipsText: false };
+  if (hasForeignContent(facts)) return foreignChoice(log, facts, false);
+  if (resemblesNative(facts)) return { kind: "native", isRecorded, skipsText: false };
+  throw noMessagesError(log.name, facts.describeUnread(), seen.has("damagedMessage"));
 }
 
-/** Whether the lines that `recordLog` did not write can be skipped without losing a message or a statement. */
-function* hasOnlyUnrelatedText(file: string): Generator<Pass, boolean> {
-  const [native, foreign] = [new LogReader(file, { skipsText: true }), new ForeignReader()];
-  const isSafe = (line: string): boolean => {
-    if (isRecordedLine(line)) return true;
-    if (statementOf(line, Number) !== null) return O.exists(Boolean)(O.tryCatch(() => native.take(line).length > 0));
-    foreign.take(line);
+interface RecordedLines {
+  /** Whether the lines that `recordLog` did not write can be skipped without losing a message or a statement. */
+  readonly hasOnlyUnrelatedText: boolean;
+  /** Whether `recordLog` wrote the others. Without a header, they may also be handwritten in the same form. */
+  readonly isProgramOutput: boolean;
+}
+
+function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
+  const [native, foreign] = [new LogReader(log.name, { skipsText: true }), new ForeignReader()];
+  const seen = { header: false, ownInput: log.isRotated, cluster: log.isRotated, shorthand: false };
+  const isSafe = ({ source, text }: SavedLine): boolean => {
+    if (isRecordedLine(text)) {
+      seen.header ||= text.endsWith('"logged"}');
+      seen.ownInput ||= RECORDED_INPUT.test(text);
+      // The handwritten log of a single node has neither peers nor dates, and needs no header.
+      seen.cluster ||= source !== null || hasPeerOrDate(text);
+      return true;
+    }
+    seen.shorthand ||= NATIVE_START.test(text.slice(0, 100)) && text.endsWith("}") && text.includes("type");
+    if (statementOf(text, Number) !== null) return O.exists(Boolean)(O.tryCatch(() => native.take(text).length > 0));
+    foreign.take(text);
     return foreign.messages === 0;
   };
-  let areAllSafe = true;
-  yield { isStrict: false, take: (line) => areAllSafe &&= isSafe(line) };
-  return areAllSafe;
+  let hasOnlyUnrelatedText = true;
+  yield* log.read((line) => hasOnlyUnrelatedText &&= isSafe(line));
+  return { hasOnlyUnrelatedText, isProgramOutput: seen.header || (seen.ownInput && seen.cluster && !seen.shorthand) };
+}
+
+function hasPeerOrDate(step: string): boolean {
+  return /^\{"node":\d+,"at":\d{12}|"from":(\d+),"to":(?!\1,)/.test(step);
 }
 
 /** Only the messages between peers are read then, so a native log gets a much weaker check. */
-function foreignReader(file: string, names: NodeNames, { seen }: Facts): ForeignReader {
-  const reader = new ForeignReader(names);
+function foreignChoice(log: SavedLog, { seen }: Facts, isRecorded: boolean): ReaderChoice {
   const weakerCheck = "so the log is read as another implementation's, without ticks, disk writes and restarts.";
-  if (seen.has("lenientHeader") && !seen.has("invalidLenient")) {
-    reader.notes.push(
-      `${file}:${seen.get("lenientHeader")} lists the nodes, but only RPCs follow, ${weakerCheck} ` +
-        'If it is meant to be a message log of raftfold, add "disk":"instant" to its header.',
-    );
-  } else if (seen.has("embeddedHeader")) {
-    reader.notes.push(
-      `${file}:${seen.get("embeddedHeader")} has the header of recordLog, but other text precedes it, ${weakerCheck} ` +
-        "For the whole check, write it to a file of its own.",
-    );
-  } else if (seen.has("localInput")) {
-    reader.notes.push(
-      `${file}:${seen.get("invalidLenient")} is not valid in a message log of raftfold, ${weakerCheck} ` +
-        "If it is meant to be one, correct that line.",
-    );
+  const ownFile = "For the whole check, write it to a file of its own.";
+  const choice = (fact: Fact, text: string, hasRecordedLines: boolean): ReaderChoice => (
+    { kind: "foreign", note: `${log.describe(seen.get(fact) ?? 1)} ${text}`, hasRecordedLines }
+  );
+  if (seen.has("lenientHeader") && !seen.has("invalidLenient") && !isRecorded) {
+    const remedy = 'If it is meant to be a message log of raftfold, add "disk":"instant" to its header.';
+    return choice("lenientHeader", `lists the nodes, but only RPCs follow, ${weakerCheck} ${remedy}`, false);
   }
-  return reader;
+  if (isRecorded || seen.has("embeddedHeader")) {
+    const fact = isRecorded ? "recordedHeader" : "embeddedHeader";
+    return choice(fact, `has the header of recordLog, but other text precedes it, ${weakerCheck} ${ownFile}`, true);
+  }
+  if (seen.has("localInput")) {
+    const remedy = "If it is meant to be one, correct that line.";
+    return choice("invalidLenient", `is not valid in a message log of raftfold, ${weakerCheck} ${remedy}`, false);
+  }
+  return seen.has("embeddedInput")
+    ? choice("embeddedInput", `has a step of recordLog, but other text surrounds it, ${weakerCheck} ${ownFile}`, true)
+    : { kind: "foreign", note: null, hasRecordedLines: false };
 }
 
 // ---- Rules ----
 
 function isDecided(facts: Facts): boolean {
   const { seen } = facts;
-  if (seen.has("diskField") || seen.has("stepAfterBanner")) return true;
+  if (seen.has("diskField") || (seen.has("recordedHeader") && seen.has("recordedStep"))) return true;
   // Another implementation may list its nodes too, so only the whole log can tell.
   if (seen.has("lenientHeader") && !seen.has("invalidLenient") && !seen.has("header")) return isMistypedNative(facts);
   // Without a header, the paper's RPCs are another implementation's, unless the whole log is valid as a native one.
-  if (!seen.has("invalidNative")) return seen.has("nativeMessage") && !seen.has("paperRpc");
+  if (!seen.has("invalidNative")) {
+    if (seen.has("collected")) return seen.has("localInput") || (seen.has("foreignMessage") && !seen.has("header"));
+    return seen.has("nativeMessage") && !seen.has("paperRpc");
+  }
   return seen.has("header") || seen.has("foreignMessage") || seen.has("trace") || isMistypedNative(facts);
 }
 
-function isValidNative({ seen }: Facts): boolean {
-  if (seen.has("text") && !seen.has("invalidNative")) return true;
-  // Any implementation may log a list of its nodes and then RPCs, so the log must have more than that.
+function isValidNative(facts: Facts): boolean {
+  return (facts.seen.has("text") && !facts.seen.has("invalidNative")) || hasNativeInputs(facts);
+}
+
+/** Any implementation may log a list of its nodes and then RPCs, so the log must have more than that. */
+function hasNativeInputs({ seen }: Facts): boolean {
   return (seen.has("localInput") || seen.has("storedState")) && !seen.has("invalidLenient");
 }
 
@@ -229,6 +267,7 @@ class FactCollector implements Facts {
   readonly #foreign = new ForeignReader();
   readonly #banner = new TestReader(new ForeignReader(), new NodeNames());
   #line = 0;
+  #loss: string | null = null;
 
   constructor(file: string, isStrict: boolean) {
     // What people may type in a native log, such as an extra field, is also usual in the log of another implementation.
@@ -236,9 +275,13 @@ class FactCollector implements Facts {
     this.#lenient = new LogReader(file, { isStrict });
   }
 
-  take(text: string): void {
-    this.#line++;
+  take(saved: SavedLine): void {
+    const { interruption, source, text } = saved;
+    this.#line = saved.line;
     this.latest.clear();
+    if (interruption?.isCertain) this.#loss ??= `On line ${saved.line}, ${interruption.cause}.`;
+    this.#note("collected", source !== null);
+    this.#readAsRecorded(saved);
     const isInFirstObject = !this.seen.has("lenientHeader") && !this.seen.has("invalidLenient");
     // That decides, and such a header may hold a long log, which need not be parsed here.
     if (isInFirstObject && DISK_FIELD.test(text)) return this.#note("diskField", true);
@@ -247,21 +290,35 @@ class FactCollector implements Facts {
     this.#note("finding", stated !== null && "applied" in stated);
     this.#note("text", line.trim() !== "");
     this.#note("nativeStart", NATIVE_START.test(line.slice(0, 100)));
-    const events = this.#readAsForeign(line);
+    const events = this.#readAsForeign(line, saved);
     if (!this.seen.has("invalidNative")) this.#readAsNative(line);
     if (!this.seen.has("invalidLenient")) this.#readLeniently(text);
     if (this.seen.has("invalidNative")) this.#readLoosely(line, events);
-    this.#note("stepAfterBanner", this.seen.has("headerAfterBanner") && RECORDED_STEP.test(text));
-    if (this.#line <= MAX_BANNER_LINES) this.#readAsBanner(text);
+  }
+
+  /** Why a file without messages may still have some, as a sentence. */
+  describeUnread(): string {
+    const [{ cutWidth }, unreadable] = [this.#foreign, this.seen.get("unreadable")];
+    const recorded = this.seen.get("embeddedHeader") ?? this.seen.get("embeddedInput");
+    if (recorded !== undefined) {
+      return `Line ${recorded} has a line of recordLog inside other text. Write those lines to a file of their own.`;
+    }
+    if (cutWidth !== null) return describeCut(cutWidth);
+    if (unreadable === undefined) return this.#loss ?? "";
+    return `Line ${unreadable} looks like one, but its nodes or fields are not recognized. ` +
+      "A message must name its sender and its receiver.";
   }
 
   /** A host that logs to its standard output may print other lines first. */
-  #readAsBanner(line: string): void {
-    const isHeader = line.startsWith(RECORDED_HEADER_START) && recordedHeaderStart(line) === 0;
-    if (!isHeader) return void this.#banner.take(line);
+  #readAsRecorded(line: SavedLine): void {
+    const { text } = line;
+    if (this.seen.has("recordedHeader")) return this.#note("recordedStep", text.search(RECORDED_STEP) === 0);
     const hasTests = this.#banner.hasOutput || this.#banner.tests.length > 0;
-    const hasBanner = (this.seen.get("invalidLenient") ?? Infinity) < this.#line;
-    this.#note("headerAfterBanner", hasBanner && !hasTests && !hasForeignContent(this));
+    if (hasTests || hasForeignContent(this)) return;
+    const isHeader = text.startsWith(RECORDED_HEADER_START) && recordedHeaderStart(text) >= 0;
+    this.#note("recordedHeader", isHeader);
+    this.#note("recordedStep", !this.seen.has("lenientHeader") && isRecordedStep(text));
+    if (!isRecordedLine(text)) this.#banner.take(text, line);
   }
 
   #note(fact: Fact, holds: boolean): void {
@@ -270,8 +327,8 @@ class FactCollector implements Facts {
     if (!this.seen.has(fact)) this.seen.set(fact, this.#line);
   }
 
-  #readAsForeign(line: string): readonly LogEvent[] {
-    const events = this.#foreign.take(line);
+  #readAsForeign(line: string, origin: SavedLine): readonly LogEvent[] {
+    const events = this.#foreign.take(line, origin);
     const { format, messages } = this.#foreign;
     const hasAnyHeader = this.seen.has("header") || this.seen.has("looseHeader");
     this.#note("foreignMessage", messages > 0);
@@ -315,6 +372,7 @@ class FactCollector implements Facts {
     this.#note("unreadable", events.some(isUnreadable));
     this.#note("marker", !this.seen.has("header") && line.startsWith("raftfold: test"));
     this.#note("embeddedHeader", EMBEDDED_HEADER.test(line));
+    this.#note("embeddedInput", RECORDED_INPUT.test(line));
     this.#note("trace", isTraceLine(line));
     this.#note("finding", this.latest.has("trace") || GO_FAILURE.test(line));
     this.#note("nodeList", NODE_LIST.test(line));

@@ -15,6 +15,8 @@ const AS_JSON = "Log each message whole and as JSON, with the field names in doc
 
 const STATE_THE_VOTERS = "Print the line `raftfold: voters A B C` before the first message, and after each change.";
 
+const ALL_FILES = "Keep all rotated files since each node's start, and pass them together.";
+
 /** The facts of a gap, in words. */
 interface Words {
   /** Such as `line 12`. */
@@ -55,6 +57,10 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
   ],
   noEntries: ["an append does not show its entries", "Log `entries` in every append, also when it is empty."],
   noEntryTerms: ["the terms of entries are not shown", "Log requests as JSON, with a `term` in each entry."],
+  negativeEntryTerm: [
+    "an append has a placeholder entry with a negative term, which the follower may have stored",
+    "Send a heartbeat without entries, or leave the placeholder out of the logged request.",
+  ],
   misplacedEntries: [
     "entries do not follow the previous index",
     "Encode the request before the handler changes it, and number entries as prevLogIndex does.",
@@ -81,6 +87,8 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
     "the test takes snapshots, but no InstallSnapshot call is logged",
     "Log the InstallSnapshot handler too.",
   ],
+  unknownMessage: ["a message is not recognized, and may hold a snapshot or a higher term", AS_JSON],
+  possibleSnapshot: ["a message is not recognized, so a snapshot may explain why commands are repeated", AS_JSON],
   noLogOf: [({ nodes }) => `there is no log of ${nodes}`, "Pass the logs of all nodes together."],
   mixed: [
     "the lines of several tests are mixed",
@@ -95,6 +103,9 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
     ({ gap, nodes }) => `inputs of ${nodes} may be missing or out of order from line ${gap.line} on`,
     "Stop the nodes gracefully, so that their recordings are complete.",
   ],
+  noHeader: ["the headers of recordLog are missing", ALL_FILES],
+  unfolded: [({ place }) => `the state of the node on ${place} is unknown`, ALL_FILES],
+  rotated: ["the log may have lost lines in a rotation", "If none is lost, concatenate the files."],
   noMessages: ["every message is unreadable or missing", AS_JSON],
   unreadable: [({ place }) => `${place} is unreadable`, AS_JSON],
   unreadableUpToTerm: [({ place, term }) => `${place} is unreadable, which matters up to term ${term}`, AS_JSON],

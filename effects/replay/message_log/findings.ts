@@ -1,17 +1,26 @@
 // What the check of a log has found, as data. `report.ts` turns it into English, and nothing reads that English back.
 import { groupBy } from "../../runtime/group_by.ts";
 import { type Diagnosis, NO_DIAGNOSIS } from "../checks/diagnosis.ts";
+import type { SkippedRules } from "../checks/safety/gaps.ts";
 import { COMPLETE_LOG_RULES, type SafetyRule } from "../checks/safety/rules.ts";
-import {
-  type GroupResult,
-  type GroupViolation,
-  MAX_VIOLATIONS,
-  type SkippedRules,
-  withStatements,
-} from "./check_group.ts";
+import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "./check_group.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { Hint } from "./log_event.ts";
 import type { LoggedTest } from "./test_output.ts";
+
+/**
+ * A remark on how a log was read.
+ *
+ * @ignore
+ */
+export interface Note {
+  /** One or more sentences. */
+  readonly text: string;
+  /** Whether it says that a part of the log was not checked. */
+  readonly isOmission?: boolean;
+  /** Whether it names its file even if the report has only one. */
+  readonly namesFile?: boolean;
+}
 
 /** @ignore */
 export type InTest<Finding> = Finding & { readonly test: LoggedTest | null };
@@ -40,7 +49,11 @@ export interface Findings {
   readonly skippedRules: readonly InTest<SkippedRules>[];
   /** Remarks on how the log was interpreted. They are only printed. */
   readonly notes: readonly string[];
-  /** Those of them that say why the numbers in a report differ from the quoted ones. */
+  /** Those of them that say what was not checked. */
+  readonly omissions: readonly Note[];
+  /** Whether other files may belong to the same run, but are checked separately. */
+  readonly isApart: boolean;
+  /** The notes that say why the numbers in a report differ from the quoted ones. */
   readonly numbering: readonly string[];
 }
 
@@ -50,7 +63,9 @@ export function collectFindings(
   log: ParsedLog,
   checked: CheckedLog,
   story: LogStory,
-  read: Pick<Findings, "messages" | "notes" | "numbering" | "skippedLines">,
+  { remarks, ...read }: Pick<Findings, "isApart" | "messages" | "numbering" | "skippedLines"> & {
+    readonly remarks: readonly Note[];
+  },
 ): Findings {
   const { groups, hasMixedTests, hints } = checked;
   const violations = keptViolations(checked);
@@ -74,7 +89,11 @@ export function collectFindings(
     violations,
     hints,
     skippedRules: skippedRules.filter(({ rules }) => rules.length > 0),
-    notes: [...read.notes, ...checked.notes, ...limit],
+    notes: [...remarks.map(({ text }) => text), ...checked.notes, ...limit],
+    omissions: [
+      ...remarks.filter(({ isOmission }) => isOmission),
+      ...groups.flatMap(({ result }) => result.omissions.map((text) => ({ text }))),
+    ],
   };
 }
 

@@ -12,15 +12,39 @@ import type { FoundViolation } from "../checks/safety/violation.ts";
 import type { LoggedRpc, RpcForm } from "./logged_rpc.ts";
 import type { LogFormat } from "./formats.ts";
 
-/** The limit for a line of a foreign log, and for a JSON object that spans several lines. */
+/** The limit for a message of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
 
 /** In a shorter log, it may be chance that each node's lines are adjacent. */
 export const MIN_CONCATENATED_EVENTS = 10;
 
-export function withoutColors(line: string): string {
-  // deno-lint-ignore no-control-regex
-  return line.includes("\x1b") ? line.replace(/\x1b\[[\d;]{0,20}[mK]/g, "") : line;
+/**
+ * Where a line of a program's output was found.
+ *
+ * @ignore
+ */
+export interface LineOrigin {
+  /** From 1, through all the files of a rotated log. The elements of an array on one line share it. */
+  readonly line: number;
+  /** The text that a collector has put before it. It may name the node or give the time. */
+  readonly prefix: string;
+  /** The container or process that wrote it, or an empty string. Null if no collector has handled the line. */
+  readonly source: string | null;
+  /** The time in milliseconds, if a collector's record gives it. */
+  readonly at: number | null;
+}
+
+/**
+ * A place at which a saved log may lack lines.
+ *
+ * @ignore
+ */
+export interface Interruption {
+  readonly line: number;
+  /** A clause. */
+  readonly cause: string;
+  /** False where lines are rarely lost, as between two rotated files. */
+  readonly isCertain: boolean;
 }
 
 /** Copies a part of a line. V8 would otherwise keep the whole chunk of the file for as long as the part is in use. */
@@ -73,7 +97,9 @@ export interface LogEvent {
     /** The node reported a difficulty. Only hints use it. */
     | { readonly remark: Remark }
     /** The node started or restarted in an unknown state, the line is not fully understood, or a test rebuilds its nodes. */
-    | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
+    | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" }
+    /** Lines may have been lost here, although that is rare. */
+    | { readonly seam: Interruption };
 }
 
 /**
@@ -181,9 +207,8 @@ export interface EventReader {
    * that argue from a missing message.
    */
   readonly gap?: Gap | null;
-  /** Remarks on why the file is read in this format. */
-  readonly notes?: readonly string[];
-  take(text: string): readonly LogEvent[];
+  /** Without `origin`, the line is the next one of a plain file. */
+  take(text: string, origin?: LineOrigin): readonly LogEvent[];
   /** Call after the last line. It may return events that were waiting for further lines. */
   finish(): readonly LogEvent[] | void;
 }

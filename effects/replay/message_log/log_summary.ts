@@ -24,7 +24,7 @@ import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
 
 export interface NotableEvent {
-  /** Set if the logs of several processes were joined. */
+  /** Set if several files were joined. */
   readonly file?: string;
   readonly line: number;
   readonly node: NodeId;
@@ -79,9 +79,9 @@ export class LogSummary {
   /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
   readonly #lines: LogStep[][] = [];
 
-  /** `lines` is needed only for joined logs, whose events do not have the lines of their files. */
+  /** `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files. */
   constructor(lines?: LogLines) {
-    this.#joined = lines?.isJoined ? lines : null;
+    this.#joined = lines?.isRenumbered ? lines : null;
   }
 
   get fold(): readonly FoldedLine[] {

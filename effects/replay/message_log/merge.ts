@@ -35,6 +35,24 @@ export function mergeConcatenated(events: Events): Events | null {
     : inOrder(streams, order);
 }
 
+/**
+ * Merges `events` again if a collector has mixed the lines of several processes so that a message precedes its cause.
+ * Returns null otherwise.
+ */
+export function mergeInterleaved(events: Events): Events | null {
+  const positions = new Map<NodeId, number[]>();
+  let writer = events.map(writerOf).find((id) => id !== 0) ?? 0;
+  events.forEach((event, i) => pushTo(positions, writer = writerOf(event) || writer, i));
+  if (positions.size < 2) return null;
+  const causes = new Causes([events]);
+  const isCausal = events.every((event) => {
+    const isReady = event.writer !== undefined || causes.isReady(event);
+    causes.add(event);
+    return isReady;
+  });
+  return isCausal ? null : mergeStreams([...positions.values()].map((own) => events.select(own)));
+}
+
 /** Whether each node's calls continue where the previous node's end. Logs that were joined each go back to the start. */
 function movesForward(streams: readonly Events[]): boolean {
   const stageOf = (event: LogEvent | undefined): number => {

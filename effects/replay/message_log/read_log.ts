@@ -5,48 +5,32 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { isBlank, splitLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import { attemptNow, type Problem } from "../../runtime/problem.ts";
+import { describeOtherCompression, gunzipped } from "../../runtime/input/gzip.ts";
+import { decodeLines, splitLines } from "../../runtime/input/text_lines.ts";
+import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { Reducer } from "../recording/run.ts";
 import { LazyList } from "../common/lazy_list.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
-import type { Findings } from "./findings.ts";
-import { ForeignReader } from "./foreign/foreign_reader.ts";
+import type { Findings, Note } from "./findings.ts";
 import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
 import { joinLogs } from "./join/join_logs.ts";
 import { type JoinHooks, processLogsOf } from "./join/process_log.ts";
-import { TestReader } from "./test_output.ts";
-import { type EventReader, type Events, NodeNames } from "./log_event.ts";
-import { recordedHeaderStart } from "./native/log_line.ts";
-import { MessageStore } from "./message_store.ts";
-import { isRecordedLine, LogReader } from "./native/log_reader.ts";
+import { type Events, NodeNames } from "./log_event.ts";
+import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { StatedLogs } from "./native/stated_logs.ts";
-import { EventPacker } from "./packed_events.ts";
-import {
-  type FilePass,
-  type FileSet,
-  type HooksFor,
-  LENIENT,
-  type ParsedFile,
-  type ReplayedLog,
-  replayFiles,
-} from "./replay_files.ts";
+import { type ParsedFile, parseForeign, parseNative } from "./parse_log.ts";
+import { type FileSet, type HooksFor, type ReplayedLog, replayFiles } from "./replay_files.ts";
 import type { LogReport } from "./report.ts";
+import { patternOf } from "./saved/file_names.ts";
+import { findLogs } from "./saved/rotation.ts";
+import { type FilePass, type LogSource, type Passes, runPasses, type SavedLog } from "./saved/saved_log.ts";
 import { writersOf } from "./sections.ts";
 
-/** The lines of a text, in batches. */
-export type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
-
-/** Opens a log from its start. Called once per pass. */
-export type OpenLines = (options: TextLinesOptions) => LineBatches;
-
-export interface LogSource {
-  readonly name: string;
-  readonly open: OpenLines;
-}
+export type { LineBatches, LogSource, OpenLines } from "./saved/saved_log.ts";
 
 export interface ReadLogOptions {
   /** The reducer to use. Default: the core's. */
@@ -63,9 +47,6 @@ export interface ReadLogOptions {
 /** A report compares commands but rarely shows one, so it needs only the hashes of the later ones. */
 export const MAX_PAYLOAD_BYTES: number = 2 ** 20;
 
-const REPLACEMENT_CHARACTER = "\ufffd";
-
-const STRICT: TextLinesOptions = {};
 /**
  * Runs every message of a log through the reducer and returns the final states. The log may be a string, the bytes of a
  * file, or lines. A `Left` names the first invalid line.
@@ -119,14 +100,8 @@ export async function replayLogs(
   hooksFor: HooksFor = () => ({}),
   options: ReadLogOptions = {},
 ): Promise<readonly ReplayedLog[]> {
-  const passes = passesOver(sources.map(({ name }) => name), hooksFor, options);
-  for (let next = passes.next();; next = passes.next()) {
-    if (next.done) return next.value.map(requireMessages);
-    for await (const lines of sources[next.value.file].open(next.value.decoding)) {
-      if (!lines.every(next.value.take)) break;
-      options.onProgress?.(0);
-    }
-  }
+  const passes = passesOver(sources.map(({ name }) => name), hooksFor, options, sources.at(0)?.maxLineChars);
+  return (await runPasses(passes, sources, () => options.onProgress?.(0))).map(requireMessages);
 }
 
 function replayText(
@@ -134,22 +109,27 @@ function replayText(
   options: ReadLogOptions = {},
   hooks: ReplayHooks = {},
 ): ReplayedLog {
-  const source = typeof log === "string"
-    ? splitLines(log.replace(/^\ufeff/, ""))
-    : isInstance(log, Uint8Array)
-    ? log
-    : [...log];
+  const source = typeof log === "string" ? splitLines(log) : isInstance(log, Uint8Array) ? decompressed(log) : [...log];
   const passes = passesOver(["log"], () => hooks, options);
   for (let next = passes.next();; next = passes.next()) {
     if (next.done) return next.value[0];
-    (Array.isArray(source) ? source : decodeLines(source, next.value)).every(next.value.take);
+    (Array.isArray(source) ? source : linesOf(source, next.value)).every(next.value.take);
   }
 }
 
-function decodeLines(bytes: Bytes, { decoding }: FilePass): readonly string[] {
-  const text = new TextLines(decoding);
+function decompressed(bytes: Bytes): Bytes {
   try {
-    return [...text.push(bytes), ...text.end()];
+    const reason = describeOtherCompression(bytes);
+    if (reason !== null) throw new Error(reason);
+    return gunzipped(bytes);
+  } catch (error) {
+    throw new BadInput(`log: the bytes cannot be decompressed: ${reasonOf(error)}.`);
+  }
+}
+
+function linesOf(bytes: Bytes, { decoding }: FilePass): readonly string[] {
+  try {
+    return decodeLines(bytes, decoding);
   } catch {
     throw new BadInput("log: the bytes are not valid text. Save the file as UTF-8.");
   }
@@ -168,46 +148,59 @@ function* passesOver(
   fileNames: readonly string[],
   hooksFor: HooksFor,
   { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
-): Generator<FilePass, readonly ReplayedLog[]> {
-  const { empty, files, names } = yield* parseTogether(fileNames, maxPayloadBytes);
+  maxLineChars?: number,
+): Passes<readonly ReplayedLog[]> {
+  const { doubts, logs } = yield* findLogs(fileNames, maxLineChars);
+  const { empty, files, names } = yield* parseTogether(logs, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
-  const others = files.filter((file) => joined.length === 0 || !isRecorded(file) || hasOnlyClaims(file));
+  const inJoined = new Set(joined.flatMap(({ files }) => files));
+  const others = files.filter((file) =>
+    joined.length === 0 || hasOnlyClaims(file) || (!isRecorded(file) && !inJoined.has(file))
+  );
   const runs = others.length === 0 ? [] : runsOf(others);
   if (empty.length > 0 && !allowsEmptyFiles(files, runs)) throw empty[0].error;
-  const notes = empty.map(({ name }) => `${name} has no Raft messages.`);
-  // A process may be killed before it logs its first step.
-  for (const file of files) {
-    if (!others.includes(file) && !joined.some(({ files }) => files.includes(file))) {
-      notes.push(`${file.name} has no Raft messages.`);
-    }
-  }
-  const sets: readonly FileSet[] = [...runs.map((files) => ({ files })), ...joined];
+  const sets: readonly FileSet[] = [...runs.map((files) => ({ files })), ...joined]
+    .toSorted((a, b) => orderOf(a) - orderOf(b));
+  const checked = new Set(sets.flatMap(({ files }) => files.map(({ log }) => log)));
+  const withoutMessages = describeWithoutMessages(logs, checked, new Set(empty.map(({ log }) => log)));
   const replayed: ReplayedLog[] = [];
-  for (const set of sets.toSorted((a, b) => orderOf(a) - orderOf(b))) {
-    const run = set.files;
+  for (const set of sets) {
     // Term 0 means "no term" from the parser on, and only all files together show that it is a real one.
-    const isFromZero = !isRecorded(run[0]) && countsTermsFromZero(run.map(({ events }) => events));
-    const parsed = isFromZero ? [] : [...run];
-    for (const { index, name } of isFromZero ? run : []) {
-      parsed.push(yield* parseWith(new ForeignReader(names, 1), name, index, names));
-    }
+    const isFromZero = !isNative(set.files[0]) && countsTermsFromZero(set.files.map(({ events }) => events));
+    const parsed = isFromZero ? [] : [...set.files];
+    for (const { choice, log } of isFromZero ? set.files : []) parsed.push(yield* parseForeign(log, choice, names, 1));
     if (isFromZero) reviewStatements(parsed, names);
-    replayed.push(
-      yield* replayFiles(
-        { ...set, files: parsed },
-        names,
-        (lines) => ({ step, ...hooksFor(lines) }),
-        notes,
-        isFromZero,
-      ),
-    );
+    const remarks = [
+      ...set === sets[0] ? withoutMessages : [],
+      ...parsed.flatMap(({ log }) => doubts.get(log.index) ?? []).map((text) => ({
+        text,
+        isOmission: true,
+        namesFile: true,
+      })),
+    ];
+    const options = { names, remarks, countsTermsFromZero: isFromZero, isOneOfSeveral: sets.length > 1 };
+    replayed.push(yield* replayFiles({ ...set, files: parsed }, (lines) => ({ step, ...hooksFor(lines) }), options));
   }
   return replayed;
 }
 
+/** A process may be killed before it logs its first step. A file without even a header may have lost its lines. */
+function describeWithoutMessages(
+  logs: readonly SavedLog[],
+  checked: ReadonlySet<SavedLog>,
+  empty: ReadonlySet<SavedLog>,
+): readonly Note[] {
+  const patterns = new Set([...checked].map(({ parts }) => patternOf(parts[0].name)));
+  return logs.filter((log) => !checked.has(log)).map((log) => ({
+    text: `${log.name} has no Raft messages.`,
+    namesFile: true,
+    isOmission: empty.has(log) && patterns.has(patternOf(log.parts[0].name)),
+  }));
+}
+
 /** Merged files are reported first, and the others in the order in which they were given. */
 function orderOf({ files }: FileSet): number {
-  return files.length > 1 ? -1 : files[0].index;
+  return files.some(({ log }) => log !== files[0].log) ? -1 : files[0].log.index;
 }
 
 function isNative({ reader }: ParsedFile): boolean {
@@ -215,7 +208,7 @@ function isNative({ reader }: ParsedFile): boolean {
 }
 
 function isRecorded({ reader }: ParsedFile): boolean {
-  return reader instanceof LogReader && reader.isRecorded;
+  return reader instanceof LogReader && reader.isRecorded && !reader.lacksHeader;
 }
 
 /** A file without messages joins no run, but its statements or its nodes' states may still contradict each other. */
@@ -224,21 +217,27 @@ function hasOnlyClaims({ reader }: ParsedFile): boolean {
     (reader.hasStatements || reader.headers.some(({ states }) => states.filter(({ term }) => term > 0).length > 1));
 }
 
+/** Whether `recordLog` wrote the file, but its header is gone. */
+function isExcerpt({ reader }: ParsedFile): boolean {
+  return reader instanceof LogReader && reader.skipsText && reader.lacksHeader;
+}
+
 /** Groups the files of `recordLog` by run. */
 function joinRecorded(files: readonly ParsedFile[], hooks: JoinHooks): readonly FileSet[] {
-  const logs = files.flatMap(({ events, index, reader }) =>
-    reader instanceof LogReader && reader.isRecorded && reader.messages > 0
-      ? processLogsOf(index, events, reader.headers)
+  const parts = files.flatMap((file) =>
+    file.reader instanceof LogReader && (isRecorded(file) || isExcerpt(file)) && file.reader.messages > 0
+      ? [processLogsOf(file.log.index, file.events, file.reader)]
       : []
   );
-  return joinLogs(logs, hooks).map((set) => ({
+  const byLog = groupBy(files, ({ log }) => log.index);
+  return joinLogs(parts.flatMap(({ logs }) => logs), parts.flatMap(({ excerpts }) => excerpts), hooks).map((set) => ({
     ...set,
-    files: files.filter(({ index }) => set.files.includes(index)),
+    files: set.files.flatMap((index) => byLog.get(index) ?? []),
   }));
 }
 
 interface EmptyFile {
-  readonly name: string;
+  readonly log: SavedLog;
   readonly error: NoMessages;
 }
 
@@ -253,22 +252,20 @@ interface ParsedFiles {
  * not show its format. Such files count as another implementation's if they then form the logs of one cluster. As native
  * logs they would be checked separately, which would hide every violation that involves two of them.
  */
-function* parseTogether(fileNames: readonly string[], maxPayloadBytes?: number): Generator<FilePass, ParsedFiles> {
-  const lenient = yield* parseFiles(fileNames, false, maxPayloadBytes);
-  if (fileNames.length === 1 || !(yield* hasAmbiguousFile(lenient.files))) return lenient;
-  const strict = yield* parseFiles(fileNames, true, maxPayloadBytes);
+function* parseTogether(logs: readonly SavedLog[], maxPayloadBytes?: number): Passes<ParsedFiles> {
+  const lenient = yield* parseFiles(logs, false, maxPayloadBytes);
+  if (logs.length === 1 || !(yield* hasAmbiguousFile(lenient.files))) return lenient;
+  const strict = yield* parseFiles(logs, true, maxPayloadBytes);
   const runs = runsOf(strict.files);
   const isCluster = strict.empty.length > 0 ? allowsEmptyFiles(strict.files, runs) : runs.some((run) => run.length > 1);
   return isCluster ? strict : lenient;
 }
 
 /** Whether a file counts as native only because remarks and quoted ids are allowed. */
-function* hasAmbiguousFile(files: readonly ParsedFile[]): Generator<FilePass, boolean> {
-  for (const { index, name } of files.filter((file) => isNative(file) && !isRecorded(file))) {
+function* hasAmbiguousFile(files: readonly ParsedFile[]): Passes<boolean> {
+  for (const { log } of files.filter((file) => isNative(file) && !isRecorded(file) && !isExcerpt(file))) {
     try {
-      if ((yield* readerFor(name, index, new NodeNames(), new StatedLogs(), true)) instanceof ForeignReader) {
-        return true;
-      }
+      if ((yield* chooseReader(log, true)).kind === "foreign") return true;
     } catch (error) {
       if (error instanceof NoMessages) return true;
       throw error;
@@ -282,86 +279,25 @@ function allowsEmptyFiles(files: readonly ParsedFile[], runs: readonly (readonly
   return runs.some((run) => run.length > 1 || writersOf(run[0].events).size === 1) && !files.some(isNative);
 }
 
-function* parseFiles(
-  fileNames: readonly string[],
-  isStrict: boolean,
-  maxPayloadBytes?: number,
-): Generator<FilePass, ParsedFiles> {
-  const names = new NodeNames();
-  const statedLogs = new StatedLogs();
-  const files: ParsedFile[] = [];
+function* parseFiles(logs: readonly SavedLog[], isStrict: boolean, maxPayloadBytes?: number): Passes<ParsedFiles> {
+  const context = { names: new NodeNames(), statedLogs: new StatedLogs(), maxPayloadBytes };
+  const { names } = context;
+  const parsed: (readonly ParsedFile[])[] = [];
   const empty: EmptyFile[] = [];
-  for (const [index, name] of fileNames.entries()) {
+  for (const log of logs) {
     try {
-      const reader = yield* readerFor(name, index, names, statedLogs, isStrict);
-      files.push(yield* parseWith(reader, name, index, names, maxPayloadBytes));
+      const choice = yield* chooseReader(log, isStrict);
+      parsed.push(
+        choice.kind === "native" ? yield* parseNative(log, choice, context) : [yield* parseForeign(log, choice, names)],
+      );
     } catch (error) {
       if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
-      empty.push({ name, error });
+      empty.push({ log, error });
     }
   }
+  const files = parsed.flat();
   reviewStatements(files, names);
   return { files, empty, names };
-}
-
-function* readerFor(
-  name: string,
-  index: number,
-  names: NodeNames,
-  statedLogs: StatedLogs,
-  isStrict: boolean,
-): Generator<FilePass, EventReader> {
-  const choice = chooseReader(name, names, statedLogs, isStrict);
-  let next = choice.next();
-  for (; !next.done; next = choice.next()) {
-    yield { file: index, decoding: next.value.isStrict ? STRICT : LENIENT, take: next.value.take };
-  }
-  return next.value;
-}
-
-function* parseWith(
-  reader: EventReader,
-  name: string,
-  index: number,
-  names: NodeNames,
-  maxPayloadBytes?: number,
-): Generator<FilePass, ParsedFile> {
-  const output = new TestReader(reader, names);
-  const lineReader = reader instanceof LogReader ? reader : output;
-  const packer = new EventPacker(
-    reader instanceof LogReader && maxPayloadBytes !== undefined ? new MessageStore(maxPayloadBytes) : null,
-  );
-  let lines = 0;
-  // Half a line can end within a character, so a recorded log is decoded strictly only if another line may be invalid.
-  const mayBeCut = reader instanceof LogReader && (reader.skipsText || (yield* startsAsRecorded(index)));
-  const suspect: number[] = [];
-  yield {
-    file: index,
-    decoding: mayBeCut ? { fatal: false } : reader instanceof LogReader ? STRICT : LENIENT,
-    take: (line) => {
-      lines++;
-      if (mayBeCut && line.includes(REPLACEMENT_CHARACTER) && (!reader.skipsText || isRecordedLine(line))) {
-        suspect.push(lines);
-      }
-      for (const event of lineReader.take(line)) {
-        packer.push(event);
-        if (lineReader === reader && "applied" in event.happened) output.statements.addNativeStatement();
-      }
-      return true;
-    },
-  };
-  for (const event of reader.finish() ?? []) packer.push(event);
-  output.finish();
-  if (reader instanceof LogReader && suspect.length > 0 && !reader.halfLines.some((one) => suspect.includes(one))) {
-    yield { file: index, decoding: STRICT, take: () => true };
-  }
-  return { name, index, reader, output, events: packer.events, lines };
-}
-
-function* startsAsRecorded(file: number): Generator<FilePass, boolean> {
-  let first = "";
-  yield { file, decoding: LENIENT, take: (line) => isBlank(first = line) };
-  return recordedHeaderStart(first) >= 0;
 }
 
 function reviewStatements(files: readonly ParsedFile[], names: NodeNames): void {
@@ -378,18 +314,19 @@ function reviewStatements(files: readonly ParsedFile[], names: NodeNames): void 
  */
 function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedFile[])[] {
   if (files.length === 1) return [files];
-  const writersByFile = withoutDebugOutput(files.map(({ events }) => events)).map(writersOf);
-  const writersIn = (file: ParsedFile): readonly NodeId[] => [...writersByFile[files.indexOf(file)]];
+  const kept = withoutDebugOutput(files.map(({ events }) => events));
+  const writersByFile = new Map(files.map((file, i) => [file, [...writersOf(kept[i])]]));
+  const writersIn = (file: ParsedFile): readonly NodeId[] => writersByFile.get(file) ?? [];
   const areDisjoint = (some: readonly ParsedFile[]): boolean => {
     const [writers, appliers] = [some.flatMap(writersIn), some.flatMap(({ events }) => [...appliersIn(events)])];
     return some.length > 0 && new Set(writers).size === writers.length && new Set(appliers).size === appliers.length &&
-      some.every(({ output, reader }) => !(reader instanceof LogReader) && output.tests.every((test) => test.isMarked));
+      (some.every(isExcerpt) ||
+        some.every((file) => !isNative(file) && file.output.tests.every((test) => test.isMarked)));
   };
   const singles = files.filter((file) => writersIn(file).length <= 1);
-  const merged = [files, singles].find(areDisjoint) ?? [];
-  return [merged, ...files.filter((file) => !merged.includes(file)).map((file) => [file])].filter((run) =>
-    run.length > 0
-  );
+  const merged = new Set([files, singles].find(areDisjoint));
+  const alone = files.filter((file) => !merged.has(file)).map((file) => [file]);
+  return merged.size === 0 ? alone : [[...merged], ...alone];
 }
 
 function appliersIn(events: Events): ReadonlySet<NodeId> {

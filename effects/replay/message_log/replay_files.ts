@@ -2,53 +2,26 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import { many } from "../common/describe.ts";
-import { previewJson } from "../../json/struct.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import type { ReplayHooks } from "./check_group.ts";
 import { withCauses } from "./causes.ts";
 import { checkEvents, type LogLines, type LogStory, type ParsedLog } from "./check_log.ts";
-import { noMessagesError, type Pass } from "./choose_reader.ts";
+import { noMessagesError } from "./choose_reader.ts";
 import type { IndexBase } from "./foreign/index_base.ts";
 import { type ResolvedRpcs, resolveRpcs } from "./foreign/resolve_rpcs.ts";
-import { FORMATS, LINE_TO_ADD } from "./formats.ts";
+import { FORMATS } from "./formats.ts";
 import type { JoinedFiles, MergedFiles } from "./join/join_logs.ts";
-import type { LoggedTest, TestReader } from "./test_output.ts";
-import {
-  type EventReader,
-  type Events,
-  isUnreadable,
-  type LogEvent,
-  MAX_LINE_CHARS,
-  type NodeNames,
-  peerMessageOf,
-} from "./log_event.ts";
+import type { LoggedTest } from "./test_output.ts";
+import { detached, type Events, type LogEvent, type NodeNames, peerMessageOf } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
-import { citedLines, collectFindings, type Findings } from "./findings.ts";
+import { citedLines, collectFindings, type Findings, type Note } from "./findings.ts";
 import { type LogReport, reportOf } from "./report.ts";
+import type { ParsedFile } from "./parse_log.ts";
+import { describeLosses, describeReading } from "./reading_notes.ts";
+import type { Passes, SavedLog } from "./saved/saved_log.ts";
 import { type FilledSection, fillSections } from "./sections.ts";
-
-/** A pass over the file with this index. */
-export interface FilePass {
-  readonly file: number;
-  readonly decoding: TextLinesOptions;
-  readonly take: Pass["take"];
-}
-
-export const LENIENT: TextLinesOptions = { fatal: false, longest: MAX_LINE_CHARS };
-
-export interface ParsedFile {
-  readonly name: string;
-  readonly index: number;
-  readonly reader: EventReader;
-  readonly output: TestReader;
-  /** Emptied once the sections are filled, which frees the RPCs that were replaced by messages. */
-  events: Events;
-  readonly lines: number;
-}
 
 /** Files that get one report. */
 export interface FileSet extends Partial<Omit<JoinedFiles, "files">> {
@@ -70,7 +43,17 @@ export interface ReplayedLog {
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
 
-const MAX_LINES_LISTED = 5;
+interface ReplayOptions {
+  readonly names: NodeNames;
+  /** What the report must say about the choice of its files. */
+  readonly remarks: readonly Note[];
+  readonly countsTermsFromZero: boolean;
+  /** Whether other files get reports of their own. */
+  readonly isOneOfSeveral: boolean;
+}
+
+/** More than a report shows of a line. */
+const MAX_QUOTED_CHARS = 4_096;
 
 const TERMS_FROM_ZERO = "This log counts terms from 0. The report counts from 1, so its terms are one higher.";
 const INDEXES_FROM_ZERO = "This log counts entries from 0. The report counts from 1, so its indexes are one higher.";
@@ -81,15 +64,15 @@ const CREATED_AGAIN = "Most nodes begin anew in these files, so the cluster was 
 /** The events of the files that get one report, and where their lines are. */
 interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
   readonly sections: readonly FilledSection[];
-  /** The index of the file, and the line within it. */
+  /** The index of the log, and the line within it. */
   readonly placeOf: MergedFiles["placeOf"];
 }
 
 /** Numbers the lines of the files one after the other, and merges their events. */
 function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]): CombinedFiles {
-  const [{ events, index, reader }] = files;
+  const [{ events, log: { index }, reader }] = files;
   // A native log has neither tests nor RPCs.
-  if (reader instanceof LogReader) {
+  if (reader instanceof LogReader && files.length === 1) {
     return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => ({ file: index, line }) });
   }
   const filled = fillSections(files.map(({ events, output }, i) => ({
@@ -99,28 +82,28 @@ function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]):
   })));
   const placeOf: CombinedFiles["placeOf"] = (line) => {
     const at = lastUpTo(files.length, (i) => offsets[i], line - 1);
-    return { file: files[at].index, line: line - offsets[at] };
+    return { file: files[at].log.index, line: line - offsets[at] };
   };
   return { ...filled, placeOf };
 }
 
 function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
-  const sections = runs.map(({ events, missing }): FilledSection => ({
+  const sections = runs.map(({ events, missing, unfolded }): FilledSection => ({
     test: null,
     isMixed: false,
     events,
+    unfolded,
     ...missing.length > 0 && { gap: { kind: "noLogOf", nodes: missing } },
   }));
   return { ...resolveRpcs([]), sections, placeOf };
 }
 
 export function* replayFiles(
-  { files, isIncomplete = false, merged = null }: FileSet,
-  names: NodeNames,
+  set: FileSet,
   hooksFor: HooksFor,
-  fileNotes: readonly string[],
-  countsTermsFromZero: boolean,
-): Generator<FilePass, ReplayedLog> {
+  { countsTermsFromZero, isOneOfSeveral, names, remarks }: ReplayOptions,
+): Passes<ReplayedLog> {
+  const { files, isIncomplete = false, merged = null } = set;
   const withMessages = files.filter(({ reader }) => reader.messages > 0);
   const { output, reader } = withMessages.at(0) ?? files[0];
   const hasSeveral = files.length > 1;
@@ -129,33 +112,40 @@ export function* replayFiles(
   const { base, gap, hasInexactTerms, ignored, placeOf, sections } = merged === null
     ? combineFiles(files, offsets)
     : combineRuns(merged);
-  const fileNames = new Map(files.map(({ index, name }) => [index, name]));
+  const logs = new Map(files.map(({ log }) => [log.index, log]));
+  const logOf = (index: number): SavedLog => logs.get(index) ?? files[0].log;
+  const fileNames = [...logs.values()].flatMap(({ parts }) => parts).sort((a, b) => a.file - b.file)
+    .map(({ name }) => name);
   const locate: LogStory["locate"] = (number) => {
     const { file, line } = placeOf(number);
-    return { file: fileNames.get(file) ?? "", line };
+    return logOf(file).locate(line);
   };
-  const describePlace = (file: string, line: number, word = "line"): string =>
-    hasSeveral ? `${file}:${line}` : `${word} ${line}`;
-  const describeLine = (line: number, word?: string): string =>
-    describePlace(locate(line).file, locate(line).line, word);
-  const lines = { locate, describeLine, isJoined: merged !== null };
+  const describePlace = ({ file, line }: ReturnType<typeof locate>, word = "line"): string =>
+    fileNames.length > 1 ? `${file}:${line}` : `${word} ${line}`;
+  const describeLine = (line: number, word?: string): string => describePlace(locate(line), word);
+  const isRotated = fileNames.length > logs.size;
+  const isExcerpts = hasSeveral && merged === null && reader instanceof LogReader;
+  const isRenumbered = merged !== null || isExcerpts || isRotated;
+  const lines = { locate, describeLine, isJoined: merged !== null, isRenumbered };
   const hooks = hooksFor(lines);
   for (const file of files) file.events = LazyList.of([]);
   const events = LazyList.concat(sections.map(({ events }) => events));
   const { format } = reader;
   const { native, notes } = reader instanceof LogReader
     ? describeNative(files.flatMap(({ reader }) => reader instanceof LogReader ? reader : []), events, merged !== null)
-    : { native: null, notes: reader.notes ?? [] };
+    : { native: null, notes: [] };
   const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
     FORMATS[reader.format].gap ?? reader.gap ?? []
   );
   const log: ParsedLog = {
-    name: files.map(({ name }) => name).join(", "),
+    name: fileNames.join(", "),
     format,
-    gap: gaps.at(0) ?? (gap === null ? null : { kind: gap }),
+    gap: isExcerpts ? { kind: "noHeader" } : gaps.at(0) ?? (gap === null ? null : { kind: gap }),
     exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, describeLine, sections },
+    linesToSeam: (line) => linesToSeam(files, placeOf(line)),
     isMerged: hasSeveral || merged !== null,
+    isInterleaved: files[0].isInterleaved,
     tests: selectTests(
       hasSeveral ? [...new Set(sections.flatMap(({ test }) => test ?? []))] : output.tests,
       hooks.test,
@@ -173,32 +163,26 @@ export function* replayFiles(
   };
   const checked = checkEvents(log, hooks);
   if (checked.groups.length === 0 && native !== null) throw noMessagesError(log.name);
-  const joining = { files: files.map(({ name }) => name), isJoined: hasSeveral && merged !== null, isIncomplete };
-  const story = { groups: checked.groups, names, joining, ...lines };
-  const readingNotes = files.flatMap(({ name, output, reader }) => {
-    const describe = (line: number): string => describePlace(name, line);
-    return [
-      ...reader instanceof LogReader ? describeIgnored(reader, describe) : [],
-      ...output.statements.notes(describe),
-    ];
-  });
+  const joining = { files: fileNames, isJoined: fileNames.length > 1 && isRenumbered, isIncomplete };
+  const losses = describeLosses(files, set.holes ?? []);
+  const story = { groups: checked.groups, names, joining, losses, ...lines };
   const termNotes = countsTermsFromZero ? [TERMS_FROM_ZERO] : [];
+  const uncheckedMessages = ignored.messages + (set.uncheckedMessages ?? 0);
   const collected = collectFindings(log, checked, story, {
-    messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -ignored.messages),
+    messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -uncheckedMessages),
     skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, ignored.lines),
     numbering: [...termNotes, ...base.prev === 0 ? [] : [INDEXES_FROM_ZERO]],
-    notes: [
-      ...fileNotes,
-      ...termNotes,
-      ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [],
-      ...notes,
-      ...readingNotes,
-      ...describeIndexBase(base),
-      ...native === null ? describeUnreadable(log) : [],
+    isApart: isIncomplete && isOneOfSeveral,
+    remarks: [
+      ...remarks,
+      ...[...termNotes, ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [], ...notes].map((text) => ({ text })),
+      ...losses.map((text) => ({ text, isOmission: true, namesFile: true })),
+      ...describeReading(files, log, describePlace),
+      ...describeIndexBase(base).map((text) => ({ text })),
     ],
   });
   const findings = hooks.defersCauses ? collected : withCauses(collected);
-  const excerpts = yield* readExcerpts(citedLines(findings), placeOf);
+  const excerpts = yield* readExcerpts(citedLines(findings), placeOf, logOf);
   const report = reportOf(findings, (line) => excerpts.get(line));
   const hasSwappedStatements = files.some(({ output }) => output.statements.isSwapped);
   return {
@@ -211,25 +195,31 @@ export function* replayFiles(
   };
 }
 
+function linesToSeam(files: readonly ParsedFile[], { file, line }: ReturnType<CombinedFiles["placeOf"]>): number {
+  const seams = files.flatMap(({ log, reader }) =>
+    log.index === file && reader instanceof LogReader ? reader.interruptions : []
+  );
+  return seams.reduce((min, seam) => seam.line > line ? Math.min(min, seam.line - line) : min, Infinity);
+}
+
 /** Fetches the text of the lines that a report quotes. */
 function* readExcerpts(
   lines: ReadonlySet<number>,
   placeOf: CombinedFiles["placeOf"],
-): Generator<FilePass, ReadonlyMap<number, string>> {
+  logOf: (index: number) => SavedLog,
+): Passes<ReadonlyMap<number, string>> {
   const excerpts = new Map<number, string>();
   const places = [...lines].filter((number) => number > 0).map((number) => ({ number, ...placeOf(number) }));
   for (const [file, own] of groupBy(places, ({ file }) => file)) {
     const wanted = new Map(groupBy(own, ({ line }) => line));
-    let line = 0;
-    yield {
-      file,
-      decoding: LENIENT,
-      take: (text) => {
-        for (const { number } of wanted.get(++line) ?? []) excerpts.set(number, text);
-        wanted.delete(line);
-        return wanted.size > 0;
-      },
-    };
+    yield* logOf(file).read(({ interruption, line, prefix, text }) => {
+      if (interruption !== undefined || !wanted.has(line)) return true;
+      for (const { number } of wanted.get(line) ?? []) {
+        excerpts.set(number, detached(prefix + text.slice(0, MAX_QUOTED_CHARS)));
+      }
+      wanted.delete(line);
+      return wanted.size > 0;
+    });
   }
   return excerpts;
 }
@@ -243,17 +233,6 @@ function describeIndexBase({ isCommitAmbiguous, prev }: IndexBase): readonly str
         "Print the line `raftfold: commit=index` or `raftfold: commit=count` to settle it.",
       ]
       : [],
-  ];
-}
-
-function describeUnreadable({ describeLine, events, format, isMerged }: ParsedLog): readonly string[] {
-  const lines = events.filter(isUnreadable).map(({ line }) => line);
-  if (lines.length === 0) return [];
-  const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => isMerged ? describeLine(line) : line).join(", ");
-  const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
-  return [
-    `${many(lines.length, "message")} could be read only in part (${where}), so no hint argues from a missing one.` +
-    (FORMATS[format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : ""),
   ];
 }
 
@@ -283,11 +262,11 @@ function describeNative(
   events: Events,
   isJoined: boolean,
 ): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
-  const [reader] = readers;
+  const reader = readers.find(({ isRecorded, lacksHeader }) => isRecorded && !lacksHeader) ?? readers[0];
   if (reader.lacksHeader) {
     const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred. ' +
       "Add one to see the reducer's replies to each line.";
-    return { native: null, notes: [note] };
+    return { native: null, notes: reader.skipsText ? [] : [note] };
   }
   const notes: string[] = [];
   const has = (...types: readonly string[]): boolean =>
@@ -310,19 +289,4 @@ function describeNative(
   const hasStatements = readers.some(({ hasStatements }) => hasStatements);
   const nodes = readers.flatMap(({ nodes }) => [...nodes]);
   return { native: { disk, isRecorded, isStartAssumed, isJoined, hasStatements, nodes }, notes };
-}
-
-function describeIgnored({ halfLines, ignoredFields }: LogReader, describeLine: (line: number) => string): string[] {
-  const notes = [...ignoredFields].map(([name, line]) =>
-    `The unknown field ${previewJson(name)} is ignored, first on ${describeLine(line)}.`
-  );
-  if (halfLines.length === 0) return notes;
-  const where = halfLines.slice(0, MAX_LINES_LISTED).map(describeLine).join(", ");
-  const more = halfLines.length > MAX_LINES_LISTED ? ", …" : "";
-  return [
-    ...notes,
-    `Ignored ${
-      many(halfLines.length, "unfinished line")
-    } (${where}${more}): a process was killed, or the file is truncated.`,
-  ];
 }

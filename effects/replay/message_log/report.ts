@@ -14,7 +14,7 @@ import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "./test_output.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isHandlerHint } from "./hints/handlers.ts";
-import { withoutColors } from "./log_event.ts";
+import { verdictOf } from "./verdict.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {
@@ -78,6 +78,13 @@ export interface LogReport {
   }[];
   /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
+  /**
+   * `failed` if there is a violation, or if a node refuses an input. Otherwise `incomplete` if a rule was skipped or a
+   * part of the log was not checked, and `passed` if not. `checkLog` always sets it.
+   */
+  readonly verdict?: "passed" | "failed" | "incomplete";
+  /** What was not checked, and why. Absent if everything was. A check that has failed may be incomplete too. */
+  readonly incompleteBecause?: readonly string[];
 }
 
 const MAX_EXCERPT_CHARS = 320;
@@ -90,7 +97,9 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
   const quoteAll = (proof: readonly ProofLine[]) =>
     proof.map(({ line, note }) => ({ ...quote(line), note: say(note) }));
   const nameOf = (test: LoggedTest | null) => test === null ? {} : { test: printable(test.name) };
-  return {
+  // In merged files, each test already has the lines of its own file.
+  const lineOfTest = (line: number): number => log.isMerged ? line : locate(line).line;
+  const report: LogReport = {
     file: log.name,
     format: log.format,
     isIllustration: log.native === null,
@@ -122,10 +131,12 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
     )),
     tests: log.tests.map((test) => ({
       name: printable(test.name),
-      line: test.line,
+      line: lineOfTest(test.line),
       outcome: test.outcome,
       ...test.isMarked && { isMarked: true as const },
-      assertions: hasFailed(test) ? test.assertions.map(({ line, text }) => ({ line, text: excerptOf(text) })) : [],
+      assertions: hasFailed(test)
+        ? test.assertions.map(({ line, text }) => ({ line: lineOfTest(line), text: excerptOf(text) }))
+        : [],
     })),
     skippedRules: findings.skippedRules.map(({ gap, isPartial, rules, test }) => {
       const clause = describeGap(gap, describeLine);
@@ -133,6 +144,7 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
       return { rules, reason, remedy: remedyFor(gap, log.format), ...nameOf(test) };
     }),
   };
+  return { ...report, ...verdictOf(findings, report.skippedRules, say) };
 }
 
 /** Replaces control characters, so that a log cannot send escape sequences to the terminal. */
@@ -142,7 +154,7 @@ function printable(text: string): string {
 
 /** The `XXX_` fields of generated Go structs take up a third of a line and say nothing. */
 function excerptOf(line: string): string {
-  const text = withoutColors(line).trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
+  const text = line.trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
   return printable(text.slice(0, MAX_EXCERPT_CHARS)) + (text.length > MAX_EXCERPT_CHARS ? "…" : "");
 }
 

@@ -19,6 +19,8 @@ export interface FilledSection extends Omit<Section, "line"> {
   readonly events: Events;
   /** Why deliveries are missing from this section, if that is known. */
   readonly gap?: Gap;
+  /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
+  readonly unfolded?: Events | undefined;
 }
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */

@@ -3,7 +3,7 @@ import { many } from "../common/describe.ts";
 import { ADDRESS } from "./command_text.ts";
 import { depthOf } from "./foreign/line_joiner.ts";
 import { namedNodesOf } from "./groups.ts";
-import { type Events, type LogEvent, type NodeNames, withoutColors } from "./log_event.ts";
+import type { Events, LogEvent, NodeNames } from "./log_event.ts";
 import { fieldsOf, isStatement, type Statement, STATEMENT_FORMS, votersOf } from "./statements.ts";
 import { findSwap, type Swap } from "./swapped_statements.ts";
 import { runnerLineOf } from "./test_runners.ts";
@@ -69,7 +69,7 @@ export class StatementReview {
       if (indentOf(text) > this.#lastCommand.indent) this.#followedByIndent.push(line - 1);
     }
     const samples = hasMessage ? this.#messageFields : this.#otherFields;
-    if (samples.length < MAX_SAMPLES && text.trim() !== "") samples.push(fieldsOf(withoutColors(text), hasMessage));
+    if (samples.length < MAX_SAMPLES && text.trim() !== "") samples.push(fieldsOf(text, hasMessage));
   }
 
   /** Call once, with the events of this file and of `all` files. Returns the former without the refused statements. */
@@ -117,6 +117,11 @@ export class StatementReview {
   /** Whether the applied commands were ignored, because their index seems to come before their node. */
   get isSwapped(): boolean {
     return this.#swap === "confirmed";
+  }
+
+  /** Whether some statements are not used. The first notes say which. */
+  get hasIgnored(): boolean {
+    return this.#refused.length > 0 || this.isSwapped;
   }
 
   notes(describeLine: (line: number) => string): readonly string[] {
@@ -171,7 +176,7 @@ function nodeNamesIn(events: Events, nameOf: NodeNames["nameOf"]): ReadonlySet<s
 }
 
 function mayContinue(text: string): boolean {
-  const plain = withoutColors(text).trimEnd();
+  const plain = text.trimEnd();
   return !SEPARATE_LINE.test(plain) && runnerLineOf(plain) === null;
 }
 

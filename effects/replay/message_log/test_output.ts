@@ -13,12 +13,12 @@ import {
   type EventReader,
   type Hint,
   isUnreadable,
+  type LineOrigin,
   type LogEvent,
   type NodeNames,
   peerMessageOf,
   type TestOutcome,
   unreadable,
-  withoutColors,
 } from "./log_event.ts";
 import { errorHint, ErrorReader, goFrameOf, GoroutineDump, labgobHint, type ProgramError } from "./program_errors.ts";
 import { StatementReview } from "./statement_review.ts";
@@ -140,7 +140,7 @@ export class TestReader {
   readonly #steps = new Map<NodeId, OpenStep>();
   /** The latest state of each node, as printed. */
   readonly #states = new Map<NodeId, string>();
-  #line = 0;
+  #origin: LineOrigin = { line: 0, prefix: "", source: null, at: null };
   #isVerbose = false;
   /** The latest line that was neither a message nor a test's. */
   #skipped = { line: 0, text: "" };
@@ -154,9 +154,12 @@ export class TestReader {
     this.#reader = reader;
   }
 
-  take(raw: string): readonly LogEvent[] {
-    this.#line++;
-    const text = raw.startsWith('{"Time":') || raw.startsWith('{"Action":') ? outputOfJson(raw) : raw;
+  get #line(): number {
+    return this.#origin.line;
+  }
+
+  take(text: string, origin: LineOrigin): readonly LogEvent[] {
+    this.#origin = origin;
     const stated = this.#readStatement(text);
     if (stated !== null) return stated;
     const trace = text.includes("raft-") && !text.includes("=== ") ? TRACE.exec(text) : null;
@@ -184,7 +187,7 @@ export class TestReader {
   }
 
   #readStatement(text: string): readonly LogEvent[] | null {
-    const statement = this.#isRepetition ? null : statementOf(withoutColors(text), this.#names.idOf);
+    const statement = this.#isRepetition ? null : statementOf(text, this.#names.idOf);
     if (statement === null) return null;
     const { happened, mayHoldMessage, prefix } = statement;
     const line = this.#line;
@@ -195,9 +198,8 @@ export class TestReader {
     return happened === null ? earlier : [...earlier, { node: 0, at: null, line, happened }];
   }
 
-  #readLine(whole: string): readonly LogEvent[] {
+  #readLine(plain: string): readonly LogEvent[] {
     const reader = this.#reader;
-    const plain = withoutColors(whole);
     if (plain.startsWith("=")) this.#isWarningSummary = WARNING_SUMMARY.test(plain);
     const runner = (this.isGo || this.#isWarningSummary || plain.startsWith("{")) && !plain.includes("raftfold: ")
       ? null
@@ -213,7 +215,7 @@ export class TestReader {
       text.includes("=== ") && TEST_START.test(text) ||
       text.includes("Test") && LAB_START.test(text) ||
       (ASSERTION.test(text) && /\b(?:want|expected|got)\b/i.test(text)) || FAILURE_REPORT.test(text);
-    const events = reader.take(isTestLine ? "(a test's line)" : text);
+    const events = reader.take(isTestLine ? "(a test's line)" : text, this.#origin);
     const isLogging = events.some(({ happened }) => "rpc" in happened && happened.rpc.form !== "loose");
     if (isLogging && this.#current !== null) this.#logging.add(this.#current);
     if (events.at(-1)?.line !== this.#line || CRASH.test(text)) this.#readOtherLine(text);
@@ -411,6 +413,7 @@ export class TestReader {
     const [own, other] = isSent ? ["From", "To"] : ["To", "From"];
     const events = this.#reader.take(
       text.replace(` ${own}:0 `, ` ${own}:${node} `).replace(` ${other}:0 `, ` ${other}:${UNNAMED} `),
+      this.#origin,
     );
     const rename = (id: NodeId): NodeId => id === UNNAMED ? this.#names.idOf("0") : id;
     return events.map((event) => {
@@ -420,7 +423,7 @@ export class TestReader {
     });
   }
 
-  /** The inner reader gets every line, if only as a blank one, because it counts them. */
+  /** The inner reader gets every line, if only as a blank one, because that ends a struct of several lines. */
   #readTrace(kind: string, node: NodeId, text: string, start: number): readonly LogEvent[] {
     const line = this.#line;
     const open = this.#steps.get(node);
@@ -429,18 +432,18 @@ export class TestReader {
     const isDamaged = node === 0 || TRACE.test(text.slice(start)) || INPUT.test(text.slice(0, start));
     if (!isDamaged && open !== undefined && (kind === "before" ? isOwnInput : open.nested > 0)) {
       open.nested += kind === "before" ? 1 : kind === "after" ? -1 : 0;
-      return this.#reader.take("");
+      return this.#reader.take("", this.#origin);
     }
     // A step that never ends or never began has lost a line. Only the start of an excerpt may lack one.
     if (isDamaged || (kind === "before" ? open !== undefined : open === undefined && this.#states.has(node))) {
       this.#steps.delete(node);
-      return [...this.#reader.take(""), unreadable(line)];
+      return [...this.#reader.take("", this.#origin), unreadable(line)];
     }
     STATE.lastIndex = start;
     const printed = kind === "sent" ? undefined : STATE.exec(text)?.[0];
     const rest = text.slice(start + (printed?.length ?? 0));
     const events = kind === "after"
-      ? this.#reader.take("")
+      ? this.#reader.take("", this.#origin)
       : this.#readMessage(text.slice(0, text.indexOf("raft-")) + rest, node, kind === "sent");
     const [message = null] = events.flatMap(({ happened }) => "message" in happened ? [happened.message] : []);
     const isLost = kind !== "after" &&
@@ -479,16 +482,6 @@ function lastPartOf(name: string): string {
 
 export function isTraceLine(text: string): boolean {
   return text.includes("raft-") && TRACE.test(text);
-}
-
-/** `go test -json` wraps each line of output in an object. */
-function outputOfJson(text: string): string {
-  try {
-    const { Action, Output = "" } = JSON.parse(text);
-    return typeof Action === "string" && typeof Output === "string" ? Output.trimEnd() : text;
-  } catch {
-    return text;
-  }
 }
 
 /** A step that keeps its states as text, which is much smaller, and parses them on each read. */

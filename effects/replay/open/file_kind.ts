@@ -1,12 +1,12 @@
 // Detects the kind of a recording file from its content, not its name.
 import { stat } from "node:fs/promises";
 import type { Bytes } from "../../../core/entry.ts";
-import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { isHeaderLine, recordedHeaderStart } from "../message_log/native/log_line.ts";
-import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
+import { type FileKind, HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "./content_kind.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);
@@ -30,18 +30,17 @@ async function readFirstLine(path: string): Promise<string> {
   return "";
 }
 
-/** The first bytes of a file, decompressed if it is gzipped. An unreadable file has none. */
-async function contentHead(path: string): Promise<Bytes> {
-  const head = await readFirstBytes(path, HEAD_BYTES).catch(() => new Uint8Array(0));
-  return isGzip(head) ? await gunzip(await readFirstBytes(path, 1 << 16)) : head;
-}
-
-async function gunzip(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {
-  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+/** The first bytes of a file's contents. An unreadable file has none, and is reported when it is read in full. */
+export async function contentHead(path: string, length: number = HEAD_BYTES): Promise<Bytes> {
   try {
-    for await (const chunk of stream) return chunk.subarray(0, HEAD_BYTES);
+    const head = await readFirstBytes(path, length);
+    if (!isGzip(head) && head[0] !== 0) return head;
+    for await (const chunk of readChunks(path, isGzip(head))) {
+      const rest = withoutLeadingZeros(chunk);
+      if (rest.length > 0) return rest.subarray(0, length);
+    }
+    return new Uint8Array(0);
   } catch {
-    // Only a prefix was read, so errors are expected. Real corruption is reported when the whole file is read.
+    return new Uint8Array(0);
   }
-  return new Uint8Array(0);
 }

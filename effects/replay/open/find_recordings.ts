@@ -7,14 +7,17 @@ import { pipe } from "fp-ts/lib/function.js";
 import { stat } from "node:fs/promises";
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
+import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { describeOtherCompression } from "../../runtime/input/gzip.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
+import { patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { furtherLogsIn } from "./further_logs.ts";
-import { expandPatterns, messageLogsIn } from "./log_files.ts";
-import type { FoundRecording } from "./read_recordings.ts";
+import { logsBesideRecordings, logsInFolder } from "./folder_logs.ts";
+import { expandPatterns } from "./log_files.ts";
+import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 
 export type PathKind = FileKind | "folder";
@@ -22,6 +25,13 @@ export type PathKind = FileKind | "folder";
 interface ClassifiedPath {
   readonly path: string;
   readonly kind: PathKind;
+  /** For a directory, or a file that is left out. */
+  readonly contents?: Contents;
+}
+
+interface Contents {
+  readonly found: readonly FoundRecording[];
+  readonly skipped: readonly SkippedFile[];
 }
 
 /**
@@ -29,25 +39,22 @@ interface ClassifiedPath {
  * several. Segments named individually are grouped by directory, in the given order. A path may be a pattern.
  */
 export function findAll(paths: readonly string[]): TaskEither<Problem, readonly FoundRecording[]> {
-  return pipe(
-    attempt(async () =>
-      Promise.all((await expandPatterns(paths)).map(async (path) => ({ path, kind: await classifyPath(path) })))
-    ),
-    TE.flatMap(withoutEmptyLogs),
-    TE.flatMap((named) => {
-      const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
-      return pipe(
-        named.filter(({ kind }) => kind !== "segment"),
-        TE.traverseSeqArray(recordingsAt),
-        TE.map((found): readonly FoundRecording[] => [
-          ...found.flat(),
-          ...[...groupBy(segments, parentDirectory)].map(([name, files]) =>
-            ({ name, format: "segments", files }) as const
-          ),
-        ]),
-      );
-    }),
-  );
+  return attempt(async () => {
+    const classified: ClassifiedPath[] = [];
+    for (const path of await expandPatterns(paths)) classified.push(await classify(path));
+    const named = await withUnreadableLogs(classified);
+    const found: FoundRecording[] = [];
+    for (const { contents, kind, path } of named) {
+      if (kind === "other") throw await noRecordingError(path, contents?.skipped);
+      if (kind === "folder") { for (const one of contents?.found ?? []) found.push(one); }
+      else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
+    }
+    const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
+    for (const [name, files] of groupBy(segments, parentDirectory)) found.push({ name, format: "segments", files });
+    const read = new Set(found.flatMap(({ files }) => files));
+    const skipped = named.flatMap(({ contents }) => contents?.skipped ?? []).filter(({ file }) => !read.has(file));
+    return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
+  });
 }
 
 /**
@@ -64,7 +71,7 @@ export function findRecordings(
       const etcd = found.find(({ format }) => format === "etcd");
       if (found.length > 0 && found.every(({ format }) => format === "log")) {
         const files = found.flatMap(({ files }) => files);
-        return E.right([{ name: files.join(", "), format: "log", files, ...run === undefined ? {} : { run } }]);
+        return E.right([{ ...found[0], name: files.join(", "), files, ...run === undefined ? {} : { run } }]);
       }
       if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
       if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
@@ -75,48 +82,63 @@ export function findRecordings(
   );
 }
 
-/** A node that received nothing leaves an empty file among the logs of its cluster. */
-function withoutEmptyLogs(named: readonly ClassifiedPath[]): TaskEither<Problem, readonly ClassifiedPath[]> {
-  return attempt(async () => {
-    const others = named.filter(({ kind }) => kind !== "log");
-    const sizes = await Promise.all(others.map(async ({ path }) => (await stat(path).catch(() => null))?.size));
-    const isCluster = named.length - others.length > 1 && sizes.every((size) => size === 0);
-    return isCluster ? named.filter(({ kind }) => kind === "log") : named;
-  });
+/**
+ * Beside logs, a file that is empty or cannot be decompressed is not an error. A node that received nothing leaves an
+ * empty file, and so does a rotation.
+ */
+async function withUnreadableLogs(named: readonly ClassifiedPath[]): Promise<readonly ClassifiedPath[]> {
+  const logs = new Set(named.flatMap(({ kind, path }) => kind === "log" ? [path] : []));
+  const patterns = new Set([...logs].map(patternOf));
+  const rotated = new Set(
+    rotationsIn(named.map(({ path }) => path)).filter((files) => files.some(({ name }) => logs.has(name))).flat()
+      .map(({ name }) => name),
+  );
+  const result: ClassifiedPath[] = [];
+  for (const one of named) {
+    const { kind, path } = one;
+    const mayBeLog = kind === "other" && (logs.size > 1 || rotated.has(path)) &&
+      (await stat(path).catch(() => null))?.isFile();
+    const head = mayBeLog ? await readFirstBytes(path, 8) : null;
+    const reason = head === null ? null : head.length === 0 ? "it is empty" : describeOtherCompression(head);
+    const isEmpty = head?.length === 0;
+    const skipped = [{ file: path, reason: reason ?? "", mayHoldMessages: !isEmpty || patterns.has(patternOf(path)) }];
+    // The number of an empty file shows that none is missing between its neighbors.
+    if (isEmpty && rotated.has(path)) result.push({ path, kind: "log" });
+    else result.push(reason === null ? one : { path, kind: "log", contents: { found: [], skipped } });
+  }
+  return result;
 }
 
 const RUN_NEEDS_ETCD =
   "--run <name> applies only to etcd-io/raft conformance recordings and logs of tests, not to recordings of nodes.";
 
-function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, readonly FoundRecording[]> {
-  if (kind === "other") return pipe(attempt(() => noRecordingError(path)), TE.flatMap(TE.left));
-  return kind === "folder" || kind === "segment"
-    ? attempt(() => recordingsOrLogsIn(path))
-    : TE.right([{ name: path, format: kind, files: [path] }]);
+async function contentsOf(folder: string): Promise<Contents> {
+  const recordings = await recordingsIn(folder);
+  if (recordings.some(({ format }) => format !== "log")) {
+    return { found: recordings, skipped: await logsBesideRecordings(folder, recordings.flatMap(({ files }) => files)) };
+  }
+  const { files, skipped } = await logsInFolder(folder, recordings.map(({ name }) => name));
+  return { found: files.map((name) => ({ name, format: "log", files: [name] })), skipped };
 }
 
-async function recordingsOrLogsIn(folder: string): Promise<readonly FoundRecording[]> {
-  const recordings = await recordingsIn(folder);
-  if (recordings.some(({ format }) => format !== "log")) return recordings;
-  const logs = recordings.map(({ name }) => name);
-  const names = logs.length === 0
-    ? await messageLogsIn(folder)
-    : [...logs, ...await furtherLogsIn(folder, logs)].sort();
-  return names.map((name) => ({ name, format: "log", files: [name] }));
+async function classify(path: string): Promise<ClassifiedPath> {
+  const info = await stat(path).catch(() => null);
+  if (!info?.isDirectory()) return { path, kind: info === null ? "other" : await kindOfFile(path) };
+  const contents = await contentsOf(path);
+  return { path, kind: contents.found.length > 0 ? "folder" : "other", contents };
 }
 
 /** Classifies `path`. Returns "other" if it holds no recording. */
 export async function classifyPath(path: string): Promise<PathKind> {
-  const info = await stat(path).catch(() => null);
-  if (info === null) return "other";
-  if (info.isDirectory()) return (await recordingsOrLogsIn(path)).length > 0 ? "folder" : "other";
-  return await kindOfFile(path);
+  return (await classify(path)).kind;
 }
 
 // ---- No recording ----
 // Builds the error for a path without recordings, suggesting nearby ones.
 
-async function noRecordingError(path: string): Promise<BadInput> {
+async function noRecordingError(path: string, skipped: readonly SkippedFile[] = []): Promise<BadInput> {
+  const unread = skipped.find(({ mayHoldMessages }) => mayHoldMessages);
+  if (unread !== undefined) return new BadInput(`${unread.file}: ${unread.reason}.`);
   const info = await stat(path).catch(() => null);
   if (info?.isDirectory()) return new BadInput(await describeEmptyDirectory(path));
   if (info === null) {
@@ -133,9 +155,8 @@ async function noRecordingError(path: string): Promise<BadInput> {
     if (error instanceof BadInput) return error;
     throw error;
   }
-  return new BadInput(
-    `${path}: not a recording or message log. ${SUPPORTED_FORMATS}.`,
-  );
+  const compression = describeOtherCompression(await readFirstBytes(path, 8));
+  return new BadInput(`${path}: ${compression ?? `not a recording or message log. ${SUPPORTED_FORMATS}`}.`);
 }
 
 async function describeEmptyDirectory(folder: string): Promise<string> {

@@ -1,12 +1,12 @@
 // Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
-import { readdir, stat } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
-import { isGzip } from "../../runtime/input/gzip.ts";
-import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
-import { ForeignReader } from "../message_log/foreign/foreign_reader.ts";
-import { recordedHeaderStart } from "../message_log/native/log_line.ts";
+import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
+import { decodeLines, TextLines } from "../../runtime/input/text_lines.ts";
+import { LineRestorer } from "../message_log/saved/restore_lines.ts";
+import { contentHead } from "./file_kind.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -23,7 +23,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
-    const inFolder = info.isDirectory() ? await logsIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH) : [path];
+    const inFolder = info.isDirectory() ? await textLogsIn(path.replace(/\/+$/, "")) : [path];
     if (inFolder.length === 0) {
       throw new BadInput(`--logs: ${path}: no log files were found in this directory. Pass the files by name.`);
     }
@@ -32,27 +32,13 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
   return [...new Set(found)];
 }
 
-/** The message logs of any format in a directory, and by default in its direct subdirectories. */
-export async function messageLogsIn(folder: string, depth = 1): Promise<readonly string[]> {
+async function textLogsIn(folder: string): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const path of await logsIn(folder.replace(/[\\/]+$/, ""), depth).catch(() => [])) {
-    const reader = new ForeignReader();
-    for await (const lines of readLogLines(path)) {
-      const isEvidence = (line: string): boolean =>
-        hasRecordedHeader(line) ||
-        (reader.take(line).length > 0 && reader.messages > 0);
-      if (!lines.some(isEvidence)) continue;
-      found.push(path);
-      break;
-    }
+  for (const path of await logNamesIn(folder, MAX_SEARCH_DEPTH)) {
+    const head = await contentHead(path);
+    if (head.length > 0 && describeOtherCompression(head) === null) found.push(path);
   }
   return found;
-}
-
-/** A header with a long log is truncated here, so its start must be enough. */
-export function hasRecordedHeader(line: string): boolean {
-  return /^\{"version":"1\.\d+","nodes":\[\{"role"/.test(line) ||
-    (line.endsWith('"logged"}') && recordedHeaderStart(line) >= 0);
 }
 
 /** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */
@@ -75,33 +61,67 @@ async function matchesOf(path: string): Promise<readonly string[]> {
   return (await Promise.all(names.map((name) => matchesOf(folder + name + rest)))).flat();
 }
 
-/** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
+/** Yields the lines that a program wrote to a log, each after its collector's prefix. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
-  const text = new TextLines({ fatal: false, longest: MAX_LINE_CHARS });
+  const restored: string[] = [];
+  const restorer = new LineRestorer(({ prefix, text }) => restored.push(prefix + text), Infinity);
+  for await (const lines of readFileLines(path, MAX_LINE_CHARS)) {
+    for (const line of lines) restorer.push(line);
+    yield restored.splice(0);
+  }
+  restorer.finish();
+  yield restored;
+}
+
+/** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
+export async function* readFileLines(path: string, longest: number): AsyncGenerator<readonly string[]> {
+  const text = new TextLines({ fatal: false, longest });
   const compressed = isGzip(await readFirstBytes(path, 2));
   try {
     for await (const chunk of readChunks(path, compressed)) yield text.push(chunk);
   } catch (error) {
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
-    if (!compressed) throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
+    if (!compressed) throw new BadInput(`${path}: ${describeFileError(error)}.`);
   }
   yield text.end();
 }
 
-/** The text files with log-like names, down to `depth` subdirectories. */
-export async function logsIn(folder: string, depth: number): Promise<readonly string[]> {
-  const found: string[] = [];
+/** The files with log-like names, down to `depth` subdirectories. They are text, compressed or empty. */
+export async function logNamesIn(folder: string, depth: number): Promise<readonly string[]> {
+  const { files, links } = await listLogNames(folder, depth);
+  // Kubernetes lists its logs as links. Elsewhere a link usually points at the newest of the files beside it.
+  const targets = new Set(links.length === 0 ? [] : await Promise.all(files.map((path) => realpath(path))));
+  const found = [...files];
+  for (const link of links) {
+    const target = await realpath(link).catch(() => null);
+    if (target === null || targets.has(target) || !(await stat(target).catch(() => null))?.isFile()) continue;
+    targets.add(target);
+    found.push(link);
+  }
+  const logs: string[] = [];
+  for (const path of found) if (!await isBinary(path)) logs.push(path);
+  return logs;
+}
+
+async function listLogNames(folder: string, depth: number): Promise<{ files: string[]; links: string[] }> {
+  const found = { files: new Array<string>(), links: new Array<string>() };
   const entries = await readdir(folder, { withFileTypes: true });
   for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
     const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) found.push(...await logsIn(path, depth - 1));
-    else if (entry.isFile() && LOG_NAME_PATTERN.test(entry.name) && await isText(path)) found.push(path);
+    if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) {
+      const { files, links } = await listLogNames(path, depth - 1);
+      [found.files, found.links] = [found.files.concat(files), found.links.concat(links)];
+    } else if (LOG_NAME_PATTERN.test(entry.name)) {
+      if (entry.isFile()) found.files.push(path);
+      if (entry.isSymbolicLink()) found.links.push(path);
+    }
   }
   return found;
 }
 
-/** Excludes binary files such as Raft log segments, which have zero bytes near the start. */
-async function isText(path: string): Promise<boolean> {
-  const head = await readFirstBytes(path, 512);
-  return isGzip(head) || (head.length > 0 && (encodingOf(head) !== "utf-8" || !head.includes(0)));
+/** Binary files such as Raft log segments have zero bytes near the start. A compressed file may be a log. */
+async function isBinary(path: string): Promise<boolean> {
+  const head = await contentHead(path, 512);
+  return describeOtherCompression(head) === null &&
+    decodeLines(head, { fatal: false }).some((line) => line.includes("\0", 1));
 }

@@ -1,5 +1,5 @@
 // Opens recordings from the file system.
-import { open, stat } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -80,9 +80,9 @@ export async function* openEveryRun(found: readonly FoundRecording[], count?: Re
   }
 }
 
-/** The total file size. Throws {@linkcode BadInput} for a missing or empty text file; empty segments are allowed. */
+/** The total file size. Throws {@linkcode BadInput} for a missing file, or an empty one that must have a header. */
 export async function sizeOf({ files, format }: FoundRecording): Promise<number> {
-  const sizes = files.map(async (file) => format === "segments" ? (await stat(file)).size : await checkFile(file));
+  const sizes = files.map((file) => checkFile(file, { mayBeEmpty: format === "segments" || format === "log" }));
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }
 

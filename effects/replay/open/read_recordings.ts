@@ -21,6 +21,16 @@ export interface FoundRecording {
   readonly files: readonly string[];
   /** The run to read from an etcd conformance recording, required if it has several, or the Go test of a log. */
   readonly run?: string;
+  /** The files that were given or found beside it, and are not read. */
+  readonly skipped?: readonly SkippedFile[];
+}
+
+export interface SkippedFile {
+  readonly file: string;
+  /** A clause, which further sentences may follow. It has no final period. */
+  readonly reason: string;
+  /** Whether it may hold, or may have held, messages of the run. The check is then incomplete. */
+  readonly mayHoldMessages: boolean;
 }
 
 /** Reads files from any source, and adds the number of bytes read to `count`. */
@@ -67,13 +77,19 @@ export interface ReadOptions {
    * @internal
    */
   readonly checkMemory?: () => void;
+  /**
+   * The longest line of a message log that fits into memory, in characters.
+   *
+   * @internal
+   */
+  readonly maxLineChars?: number;
 }
 
 /** Returns one recording per node in the files. */
 export async function readRecordings(
   { files, format, name, run }: FoundRecording,
   reader: FileReader,
-  { checkMemory, count, verify }: ReadOptions = {},
+  { checkMemory, count, maxLineChars, verify }: ReadOptions = {},
 ): Promise<readonly NodeRecording[]> {
   const [file] = files;
   switch (format) {
@@ -86,6 +102,7 @@ export async function readRecordings(
     case "log": {
       const sources = files.map(async (one): Promise<LogSource> => ({
         name: files.length === 1 ? name : reader.nameOf(one),
+        maxLineChars,
         open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
       }));
       return await translateLogs(await Promise.all(sources), run, checkMemory);

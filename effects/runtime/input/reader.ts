@@ -14,7 +14,7 @@ export async function* readLines(
   count: ReadCount = { bytes: 0 },
   options: TextLinesOptions = {},
 ): AsyncGenerator<readonly string[]> {
-  await checkFile(path);
+  await checkFile(path, options);
   const compressed = isGzip(await readFirstBytes(path, 2));
   const text = new TextLines(options);
   let line = 0;
@@ -39,13 +39,15 @@ export async function* readLines(
   if (last.length > 0) yield last;
 }
 
-/** Checks that `path` is a non-empty file and returns its size in bytes. */
-export async function checkFile(path: string): Promise<number> {
+/** Checks that `path` is a file, by default a non-empty one, and returns its size in bytes. */
+export async function checkFile(path: string, { mayBeEmpty = false }: TextLinesOptions = {}): Promise<number> {
   const info = await stat(path).catch((error) => {
     if (error.code === "ENOENT") throw new BadInput(`${path}: there is no such file. Check the path.`);
     throw new BadInput(`${path}: cannot be read (${reasonOf(error)}).`);
   });
   if (info.isDirectory()) throw new BadInput(`${path}: this is a directory. Pass the files in it instead.`);
-  if (info.size === 0) throw new BadInput(`${path}: the file is empty. Record the run again, or copy the file again.`);
+  if (info.size === 0 && !mayBeEmpty) {
+    throw new BadInput(`${path}: the file is empty. Record the run again, or copy the file again.`);
+  }
   return info.size;
 }

@@ -6,7 +6,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { flow, pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "./file_error.ts";
-import { encodingOf } from "./text_lines.ts";
+import { encodingOf } from "./text_decoder.ts";
 
 /** Reads a file with {@linkcode decodeText}. An error names the path and the cause. */
 export function readText(path: string): Either<string, string> {

@@ -1,40 +1,49 @@
 // Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
 // Also runs in browsers.
+import { MixedDecoder } from "./text_decoder.ts";
 
 /** Options for input that may be corrupt. */
 export interface TextLinesOptions {
   /** Whether invalid byte sequences throw. Default: true. */
   readonly fatal?: boolean;
-  /** The maximum number of characters of an unfinished line to buffer between chunks. Default: unlimited. */
+  /** A line that spans chunks is truncated to this many characters. Default: unlimited. */
   readonly longest?: number;
+  /** Whether a file without bytes has no lines, instead of being an error. Default: false. */
+  readonly mayBeEmpty?: boolean;
 }
 
 /** An incremental line splitter. */
 export class TextLines {
-  readonly #options: TextLinesOptions;
-  #decoder: TextDecoder | null = null;
+  readonly #decoder: MixedDecoder;
+  readonly #longest: number;
+  /** The unfinished line. It is only appended to, because each search in it would copy it. */
   #rest = "";
+  /** The carriage returns after it. The next chunk may start with the LF of a CRLF. */
+  #returns = "";
 
-  constructor(options: TextLinesOptions = {}) {
-    this.#options = options;
+  constructor({ fatal = true, longest = Infinity }: TextLinesOptions = {}) {
+    this.#decoder = new MixedDecoder(fatal);
+    this.#longest = longest;
   }
 
-  /** Returns the lines that this chunk completes. Throws a `TypeError` for an invalid encoding. */
+  /** Returns further lines. A short one may wait for the next chunk. Throws a `TypeError` for an invalid encoding. */
   push(bytes: Uint8Array): string[] {
-    const { fatal = true, longest = Infinity } = this.#options;
-    this.#decoder ??= new TextDecoder(encodingOf(bytes), { fatal });
-    const text = this.#rest + this.#decoder.decode(bytes, { stream: true });
-    // The next chunk may start with the LF of a CRLF.
-    const end = text.length - (text.endsWith("\r\r") ? 2 : text.endsWith("\r") ? 1 : 0);
-    const lines = splitLines(text.slice(0, end));
-    this.#rest = (lines.pop() ?? "").slice(0, longest) + text.slice(end);
-    return lines;
+    return this.#split(this.#decoder.decode(bytes, false));
   }
 
-  /** Returns the final line if it has no line break. */
+  /** Returns the remaining lines. */
   end(): string[] {
-    const last = (this.#rest + (this.#decoder?.decode() ?? "")).replace(/\r{1,2}$/, "");
-    return last === "" ? [] : [last];
+    const lines = this.#split(this.#decoder.decode(new Uint8Array(0), true));
+    return this.#rest === "" ? lines : [...lines, this.#rest];
+  }
+
+  #split(decoded: string): string[] {
+    const text = this.#returns + decoded;
+    this.#returns = text.endsWith("\r\r") ? "\r\r" : text.endsWith("\r") ? "\r" : "";
+    const lines = splitLines(text.slice(0, text.length - this.#returns.length));
+    lines[0] = this.#rest + lines[0].slice(0, Math.max(0, this.#longest - this.#rest.length));
+    this.#rest = lines.pop() ?? "";
+    return lines;
   }
 }
 
@@ -43,15 +52,15 @@ export function splitLines(text: string): string[] {
   return text.includes("\r") ? text.split(/\r{0,2}\n|\r/) : text.split("\n");
 }
 
+/** The lines of a whole text, or of its start. Throws a `TypeError` for an invalid encoding. */
+export function decodeLines(bytes: Uint8Array, options?: TextLinesOptions): string[] {
+  const text = new TextLines(options);
+  return text.push(bytes).concat(text.end());
+}
+
 const OPEN_BRACE = 0x7b;
 
 /** Whether a line is only whitespace, with a fast path for lines that start a JSON object. */
 export function isBlank(line: string): boolean {
   return line.charCodeAt(0) !== OPEN_BRACE && line.trim() === "";
-}
-
-/** Detects the encoding from the byte order mark, or from the zero bytes of ASCII text in UTF-16. */
-export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if ((first === 0xff && second === 0xfe) || (first > 0 && second === 0)) return "utf-16le";
-  return (first === 0xfe && second === 0xff) || (first === 0 && second > 0) ? "utf-16be" : "utf-8";
 }

@@ -248,7 +248,8 @@ function gapIn(cluster: Cluster, findings: Findings | null, trustsResponses: boo
     lines.find((line) => /^\{.*(?:term|\{"unknown":)/i.test(line) && !reader.recognizes(line));
   if (findings === null || findings.messages === 0) return `${UNKNOWN_FORMAT} ${advice(findUnknown())}`;
   if (!trustsResponses) return `${UNKNOWN_VERDICTS} ${advice(lines.find((line) => reader.hidesVerdict(line)))}`;
-  if (findings.skippedRules.length === 0) return null;
+  // A Raft may have messages of its own. Users' tests assert that those alone leave `unchecked` empty.
+  if (findings.skippedRules.every(({ gap }) => gap.kind === "unknownMessage")) return null;
   const rules = [...new Set(findings.skippedRules.flatMap(({ rules }) => rules))].join(", ");
   const unknown = findUnknown();
   if (unknown !== undefined) {

@@ -79,5 +79,5 @@ test("replay names the logs that it skips in a directory with a log in raftfold'
     const folder = log.slice(0, -"/1.log".length);
     assertEquals((await run("replay", folder)).err.includes("not checked"), false);
     await Deno.writeTextFile(`${folder}/own.jsonl`, '{"nodes":[1,2,3]}\n{"node":1,"message":{"type":"Campaign"}}\n');
-    assertStringIncludes((await run("replay", folder)).err, "1.log is in another format and was not checked");
+    assertStringIncludes((await run("replay", folder)).err, "1.log was not checked: it is in another format");
   }));

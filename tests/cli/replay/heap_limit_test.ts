@@ -9,11 +9,11 @@ longTest("in a small heap, replay checks a long log, and explain says what to do
   const file = `${tempDirectory()}/long.jsonl`;
   const tick = '{"node":1,"message":{"type":"Tick","random":0.5}}\n';
   await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(250_000)}`);
-  const run = (command: string): ReturnType<typeof runProcess> =>
+  const run = (command: string, flag = "--max-old-space-size=48"): ReturnType<typeof runProcess> =>
     runProcess(Deno.execPath(), [
       "run",
       "-R",
-      "--v8-flags=--max-old-space-size=48",
+      `--v8-flags=${flag}`,
       `${ROOT}/effects/cli.ts`,
       command,
       file,
@@ -23,4 +23,8 @@ longTest("in a small heap, replay checks a long log, and explain says what to do
   assertMatch(explained.stderr, /does not fit into the JavaScript heap of 48 MiB.*--max-old-space-size=96/);
   const replayed = await run("replay");
   assertEquals(replayed.code, 0, replayed.stderr);
+  // This is how a small container limits the heap. Little of it is then reserved for new objects.
+  await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(50_000)}`);
+  const inContainer = await run("explain", "--max-heap-size=128");
+  assertEquals(inContainer.code, 0, inContainer.stderr);
 });

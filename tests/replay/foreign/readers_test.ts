@@ -8,6 +8,8 @@ import { checkLog, Message } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline } from "../../../effects/replay/mod.ts";
 import { stepAtLine } from "../../../effects/replay/timeline/logged_timeline.ts";
+import type { LogEvent } from "../../../effects/replay/message_log/log_event.ts";
+import { LineRestorer } from "../../../effects/replay/message_log/saved/restore_lines.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { etcdElection, etcdStart, hashicorpElection, hashicorpStart, RAFT_RS, TRANSCRIPT } from "./samples.ts";
@@ -58,7 +60,11 @@ const TRACE = [
 ];
 
 function read(line: string): Message | null {
-  const [event] = new ForeignReader().take(line);
+  const events: LogEvent[] = [];
+  const restorer = new LineRestorer((saved) => events.push(...new ForeignReader().take(saved.text, saved)), Infinity);
+  restorer.push(line);
+  restorer.finish();
+  const [event] = events;
   return event !== undefined && "message" in event.happened ? event.happened.message : null;
 }
 

@@ -63,6 +63,13 @@ function cases(): readonly (readonly [advice: string, before: Lines, after: Line
     ["when it arrives", edited(/^/, "Sent ", MESSAGES), edited(/^/, "Received ", MESSAGES)],
     ["also when it is empty", RUN.with(4, RUN[4].replace('"entries":[],', "")), RUN],
     ["in each entry", edited(/"term":\d,"command"/, '"command"'), RUN],
+    ["leave the placeholder out", edited('"entries":[]', '"entries":[{"term":-1}]'), RUN],
+    [
+      "Keep all rotated files",
+      [header, ...steps.slice(0, 3), steps[3].slice(0, -1), ...steps.slice(4)].map((line) => `a | ${line}`),
+      timed,
+    ],
+    ["concatenate the files", STORE.toSpliced(7, 3, `\0${STORE[9]}`), STORE],
     ["number entries", edited('"command":"b"', '"index":9,$&'), edited('"command":"b"', '"index":2,$&')],
     ["skips the entries", RUN.with(8, send(2, 1, 2, [1, 1], [{ index: 2 }, { index: 2 }], 1)), RUN],
     ["in vote requests", edited(/,"lastLogIndex":\d,"lastLogTerm":\d/, ""), RUN],

@@ -171,7 +171,7 @@ Deno.test("a leader is not blamed for votes whose form is unknown", () => {
       { from: 1, to: 2, body: { term: 1, leaderId: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 } },
     ].map((line) => JSON.stringify(line));
     const { skippedRules, violations } = right(checkLog(["raftfold: voters 1 2 3", START, ...lines]));
-    assertEquals([violations, skippedRules.length], [[], 1]);
+    assertEquals([violations, skippedRules.map(({ rules }) => rules.at(-1))], [[], ["false-ack", "invariant"]]);
   }
 });
 
@@ -276,4 +276,12 @@ Deno.test("a rejection after a snapshot is not blamed on the appends before it",
   }
   assertEquals(kinds([send(1, 0, 3), install, send(2, 1, 2), ...rejections]), ["match-rejected"]);
   assertEquals(kinds([install, send(2, 1, 2), send(2, 1, 1), ...rejections]), ["entries-truncated"]);
+});
+
+Deno.test("a command that is repeated after an unrecognized message is listed as not checked", () => {
+  const unknown = '{"from":1,"to":2,"body":{"term":2,"before":7}}';
+  const log = ["raftfold: voters 1 2 3", START, ...FOLLOWS, ...applies(2, 1, 2), unknown, ...applies(2, 2)];
+  const { skippedRules, violations } = right(checkLog(log));
+  assertEquals(violations, []);
+  assertMatch(skippedRules.find(({ rules }) => rules.includes("invariant"))?.reason ?? "", /line 7, .* repeated/);
 });

@@ -2,9 +2,8 @@
 import { assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal } from "../../../core/mod.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
-import { checkLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { proposal } from "../../../core/mod.ts";
+import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline } from "../../../effects/replay/mod.ts";
@@ -13,71 +12,8 @@ import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
+import { doubleVote, emptyNode, Processes } from "./processes.ts";
 import { checkFiles, type Files } from "./recorded_runs.ts";
-
-/** Three nodes with instant disks. Each process appends to the file that it is started with. */
-class Processes {
-  readonly files = new Map<string, string>();
-  readonly #nodes = new Map<NodeId, { state: Node; readonly step: ReturnType<typeof recordLog>["step"] }>();
-  #network: Message[] = [];
-  #now = 0;
-
-  constructor(prefix = "") {
-    for (const id of [1, 2, 3]) this.start(id, `${prefix}n${id}`, emptyNode(id));
-  }
-
-  /** The clock of each node is an hour behind that of the previous one. */
-  start(id: NodeId, file: string, state: Node): void {
-    const write = (line: string): void => void this.files.set(file, `${this.files.get(file) ?? ""}${line}\n`);
-    const now = (): number => Date.UTC(2026, 0, 1) - id * 3_600_000 + this.#now++;
-    this.#nodes.set(id, { state, step: recordLog({ now, write }).step });
-  }
-
-  restart(id: NodeId, file: string, change: Partial<Pick<Node, "vote">> = {}): void {
-    const { commit, log, term, vote } = this.#nodes.get(id)!.state;
-    this.start(id, file, { ...emptyNode(id), commit, log, term, vote, stable: log.lastIndex, ...change });
-  }
-
-  give(id: NodeId, message: Message): this {
-    const node = this.#nodes.get(id)!;
-    const [state, outbox] = node.step(node.state, message);
-    node.state = state;
-    forEachSent(outbox, (sent) => isFromPeer(sent) ? this.#network.push(sent) : this.give(id, sent));
-    return this;
-  }
-
-  deliver(from: NodeId, to: NodeId): void {
-    const at = this.#network.findIndex((one) => isFromPeer(one) && one.from === from && one.to === to);
-    this.give(to, this.#network.splice(at, 1)[0]);
-  }
-
-  settle(): this {
-    for (let next; (next = this.#network.shift()) !== undefined;) if (isFromPeer(next)) this.give(next.to, next);
-    return this;
-  }
-
-  lead(id: NodeId, ...commands: readonly string[]): this {
-    this.give(id, { type: "Campaign" }).settle();
-    for (const command of commands) {
-      this.give(id, { type: "Propose", ticket: 1, entries: [proposal(new TextEncoder().encode(command))] }).settle();
-    }
-    return this;
-  }
-}
-
-function emptyNode(id: NodeId): Node {
-  return right(bootstrap({ id, options: DEFAULT_OPTIONS }, [1, 2, 3]));
-}
-
-/** Node 3 votes for node 1, restarts, and votes for node 2 in the same term. */
-function doubleVote(restart: (cluster: Processes) => void): Files {
-  const cluster = new Processes().give(1, { type: "Campaign" }).give(2, { type: "Campaign" });
-  cluster.deliver(1, 3);
-  cluster.deliver(3, 1);
-  restart(cluster);
-  cluster.deliver(2, 3);
-  return cluster.settle().files;
-}
 
 async function verdictsOf(files: Files): Promise<readonly string[]> {
   return (await checkFiles(files)).map(({ file, violations }) => `${file}: ${violations.at(0)?.rule ?? "ok"}`);
@@ -116,6 +52,21 @@ Deno.test("a stored term alone joins two halves of a cluster, and both of its le
   const [{ file, leaders, violations }] = await checkFiles(cluster.files);
   assertEquals([file, leaders.map(({ node }) => node).sort()], ["later, n1, n2, n3", [1, 2]]);
   assertEquals(violations.map(({ rule }) => rule).sort(), ["two-leaders", "two-votes"]);
+});
+
+Deno.test("unit tests that make up their messages stay apart, although one node happens to send such a message", async () => {
+  const [a, b] = [new Processes().give(1, { type: "Campaign" }), new Processes()];
+  const heartbeat = { type: "Heartbeat", term: 1, commit: 0, read: O.none } as const;
+  a.give(1, { ...heartbeat, from: 2, to: 1 });
+  b.give(3, { type: "RequestVote", from: 1, to: 3, term: 1, last: { index: 0, term: 0 }, transfer: false });
+  b.give(3, { ...heartbeat, from: 1, to: 3 });
+  assertEquals(await verdictsOf(new Map([...a.files, ...b.files])), ["n1: ok", "n3: ok"]);
+});
+
+Deno.test("a node that only listens joins a run whose other files confirm each other", async () => {
+  const cluster = new Processes().give(1, { type: "Campaign" });
+  for (const [from, to] of [[1, 2], [2, 1], [1, 3]]) cluster.deliver(from, to);
+  assertEquals(await verdictsOf(cluster.files), ["n1, n2, n3: ok"]);
 });
 
 Deno.test("a concatenation keeps a node's restart without its data in place", () => {

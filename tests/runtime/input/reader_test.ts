@@ -21,6 +21,26 @@ Deno.test("lines end in LF, CRLF or CR, wherever the chunks end", () => {
   }
 });
 
+Deno.test("the encoding may change at any line, wherever the chunks end", () => {
+  const wide = (text: string) => [...new Uint8Array(Uint16Array.from(text, (one) => one.charCodeAt(0)).buffer)];
+  const narrow = (text: string) => [...new TextEncoder().encode(text)];
+  const lines = ["first line, in UTF-8: é", "then UTF-16: é", "一上 中文", "", "and UTF-8 again: €", "a\0b", "\0last"];
+  const bytes = Uint8Array.from([
+    ...new Array(70).fill(0),
+    ...narrow(`${lines[0]}\n`),
+    ...wide(`${lines.slice(1, 4).join("\r\n")}\r\n`),
+    ...narrow(`${lines[4]}\n${lines[5]}\n${"\0".repeat(99)}last`),
+  ]);
+  for (let cut = 0; cut <= bytes.length; cut++) {
+    const text = new TextLines();
+    assertEquals(
+      [...text.push(bytes.subarray(0, cut)), ...text.push(bytes.subarray(cut)), ...text.end()],
+      lines,
+      `${cut}`,
+    );
+  }
+});
+
 for (const read of [readLines, readLogLines]) {
   for (const format of ["plain", "gzipped"]) {
     test(`${read.name} closes a ${format} file when the caller stops early`, async () => {

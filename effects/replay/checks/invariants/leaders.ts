@@ -1,6 +1,7 @@
 // Leader invariants: append-only logs (§5.3), Leader Completeness (§5.4) and the commit rule (§5.4.2).
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
+import { changesIn } from "../../common/unapplied_changes.ts";
 import { type Check, violated } from "../check.ts";
 import { type Commits, CommittedEntries } from "./committed.ts";
 import { isSameEntry, position, quoteEntry } from "./entries.ts";
@@ -94,11 +95,9 @@ export function oneChangeAtATime(): Check {
       // Only an election or a newly appended change can increase the count.
       if (before.role === "leader" && !after.log.written.some(isConfChange)) return;
       const { applied, id, log } = after;
-      const pending: string[] = [];
-      for (let index = Math.max(applied, log.snapshot.index) + 1; index <= log.last.index; index++) {
-        const entry = log.at(index);
-        if (isConfChange(entry)) pending.push(quoteEntry(entry));
-      }
+      const pending = changesIn(log, Math.max(applied, log.snapshot.index) + 1, log.lastIndex).map((one) =>
+        quoteEntry(one)
+      );
       if (pending.length > 1) violated(name, `leader ${id} has several unapplied changes: ${pending.join(" and ")}`);
     },
   };

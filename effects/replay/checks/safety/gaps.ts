@@ -1,5 +1,6 @@
 // Why the rules that argue from a missing message cannot be checked in a log.
 import type { NodeId } from "../../../../core/entry.ts";
+import type { SafetyRule } from "./rules.ts";
 
 /**
  * What the log lacks.
@@ -21,6 +22,7 @@ export type GapKind =
   | "onlySends"
   | "noEntries"
   | "noEntryTerms"
+  | "negativeEntryTerm"
   | "misplacedEntries"
   | "repeatedEntries"
   | "noLastEntry"
@@ -29,6 +31,8 @@ export type GapKind =
   | "orphan"
   | "possibleDuplicate"
   | "noSnapshots"
+  | "unknownMessage"
+  | "possibleSnapshot"
   // What keeps several logs or tests from being put into one order.
   | "noLogOf"
   | "mixed"
@@ -38,6 +42,10 @@ export type GapKind =
   | "missingNode"
   | "linesEnded"
   | "missingInputs"
+  // What the saved form has lost.
+  | "noHeader"
+  | "unfolded"
+  | "rotated"
   // What the messages show to be missing.
   | "noMessages"
   | "unreadable"
@@ -64,4 +72,12 @@ export interface Gap {
   readonly isOnset?: true;
   readonly nodes?: readonly NodeId[];
   readonly term?: number;
+}
+
+/** @ignore */
+export interface SkippedRules {
+  readonly rules: readonly SafetyRule[];
+  readonly gap: Gap;
+  /** Whether the gap makes the whole log partial. */
+  readonly isPartial: boolean;
 }

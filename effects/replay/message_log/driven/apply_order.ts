@@ -23,6 +23,8 @@ interface Machine {
 }
 
 export class ApplyOrder {
+  /** Whether a node has applied a command again after a message that may have held a snapshot. */
+  hasExcusedRepeat = false;
   readonly #machines = new Map<NodeId, Machine>();
   /** By index, the first application of each command anywhere in the log. */
   readonly #commands = new Map<number, ProofLine>();
@@ -95,6 +97,7 @@ export class ApplyOrder {
   #checkRepeat(node: NodeId, index: number, line: number): FoundViolation | null {
     const { index: before, latest, offered } = this.#machineOf(node);
     // An adapter that cannot report a snapshot may report the commands in it, or resume after it.
+    this.hasExcusedRepeat ||= !this.#reportsSnapshots && offered === Infinity;
     if (!this.#reportsSnapshots && offered >= 0) return null;
     const facts = { kind: "applied-again", node, index, reached: before, after: latest.kind } as const;
     return broken(line, facts, [latest]);

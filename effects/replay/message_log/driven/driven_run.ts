@@ -31,6 +31,8 @@ export interface DrivenRun {
   readonly facts: Fact[];
   /** Whether every message was recognized, apart from forwarded commands. */
   isComplete: boolean;
+  /** The line of the first message that was not, or 0. */
+  unknownLine: number;
   /** For a library's messages: whether each positive response names its request, and has at least that term. */
   hasExactTerms: boolean;
   /** The term of each such message, by its id. */
@@ -68,6 +70,7 @@ export function withLine(
       return {
         facts: [],
         isComplete: true,
+        unknownLine: 0,
         hasExactTerms: true,
         terms: new Map(),
         lines: new Map(),
@@ -81,7 +84,7 @@ export function withLine(
   const [, receiver, id, request] = delivery;
   if (isOwnDelivery(text)) {
     const isOpaque = events.some(isUnreadable);
-    run.isComplete &&= !isOpaque;
+    if (isOpaque) markUnknown(run, line);
     // An adapter that reports no snapshots need not number its commands like the log.
     const isSilent = events.some((event) => peerMessageOf(event)?.type === "InstallSnapshot") &&
       !run.facts.some(({ kind }) => kind === "reportsSnapshots");
@@ -101,9 +104,14 @@ export function withLine(
   const isUnknown = events.every(isUnreadable);
   const isAppend = events.some(({ happened }) => "rpc" in happened && "commit" in (happened.rpc.request ?? {}));
   // Even a bare `true` may be a vote or an acknowledgement.
-  if (isUnknown && (/term/i.test(text) || !COMMAND.test(text))) run.isComplete = false;
+  if (isUnknown && (/term/i.test(text) || !COMMAND.test(text))) markUnknown(run, line);
   if (isUnknown || (isAppend && SNAPSHOT_FIELD.test(text))) {
     run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
   }
   return run;
+}
+
+function markUnknown(run: DrivenRun, line: number): void {
+  run.isComplete = false;
+  run.unknownLine ||= line;
 }

@@ -3,9 +3,16 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Gap } from "../../checks/safety/gaps.ts";
-import { readOwnDelivery } from "./own_delivery.ts";
+import { isOwnDelivery, readOwnDelivery } from "./own_delivery.ts";
 import type { LogFormat } from "../formats.ts";
-import { type EventReader, type LogEvent, MAX_LINE_CHARS, NodeNames, unreadable, withoutColors } from "../log_event.ts";
+import {
+  type EventReader,
+  type LineOrigin,
+  type LogEvent,
+  MAX_LINE_CHARS,
+  NodeNames,
+  unreadable,
+} from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { EtcdLogReader } from "./etcd_log.ts";
 import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
@@ -17,7 +24,7 @@ import { type JoinedLine, LineJoiner } from "./line_joiner.ts";
 import type { LoggedRpc, RpcForm } from "../logged_rpc.ts";
 import { messagesIn } from "./resolve_rpcs.ts";
 import { dialectOf, translateMessage } from "./raftpb.ts";
-import { elementsOf, parseJsonObjects } from "./struct_json.ts";
+import { parseJsonObjects } from "./struct_json.ts";
 import { inCommonSyntax, parseProtobufText, parseStructs } from "./struct_text.ts";
 import { timeOf } from "./timestamp.ts";
 
@@ -39,8 +46,7 @@ const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?g
 
 export class ForeignReader implements EventReader {
   skippedLines = 0;
-  readonly notes: string[] = [];
-  latestLines: (JoinedLine & { readonly isUnknown: boolean })[] = [];
+  latestLines: { readonly text: string; readonly line: number; readonly isUnknown: boolean }[] = [];
   #isLineUnknown = false;
   readonly #names: NodeNames;
   readonly #transcript: TranscriptReader;
@@ -58,8 +64,8 @@ export class ForeignReader implements EventReader {
   /** If the current line is an unreadable RPC, the forms that its outer fields announce. */
   #resembles: readonly RpcForm[] | undefined;
   #line = 0;
-  /** The length of the longest line so far, and whether a line of that length was cut short. */
-  #longest = { length: 0, wasCut: false };
+  /** The length of the longest line so far, and the number of lines of that length that were cut short. */
+  #longest = { length: 0, cuts: 0 };
 
   /** `termOffset` is added to the terms of RPCs. */
   constructor(names: NodeNames = new NodeNames(), readonly termOffset: number = 0) {
@@ -84,39 +90,49 @@ export class ForeignReader implements EventReader {
     return this.#messageFormat === "etcd-transcript" ? this.#transcript.gap : null;
   }
 
-  take(raw: string): readonly LogEvent[] {
+  /** The length at which lines seem to be cut or wrapped, or null. */
+  get cutWidth(): number | null {
+    return this.#longest.cuts > 1 ? this.#longest.length : null;
+  }
+
+  take(
+    text: string,
+    origin: LineOrigin = { line: this.#line + 1, prefix: "", source: null, at: null },
+  ): readonly LogEvent[] {
     this.latestLines = [];
-    const lines = this.#joiner.take(withoutColors(raw), ++this.#line);
+    this.#line = origin.line;
+    const lines = this.#joiner.take(text, origin);
     return lines.length === 1 ? this.#takeJoined(lines[0]) : lines.flatMap((joined) => this.#takeJoined(joined));
   }
 
-  #takeJoined({ line, text }: JoinedLine): readonly LogEvent[] {
+  #takeJoined({ origin, text }: JoinedLine): readonly LogEvent[] {
     this.#isLineUnknown = false;
-    const events = elementsOf(text)?.flatMap((one) => this.#takeOne(one, line)) ?? this.#takeOne(text, line);
-    this.latestLines.push({ text, line, isUnknown: this.#isLineUnknown });
+    // A prefix may name the receiver, or give the time.
+    const events = this.#takeOne(text.trim() === "" || isOwnDelivery(text) ? text : origin.prefix + text, origin);
+    this.latestLines.push({ text, line: origin.line, isUnknown: this.#isLineUnknown });
     return events;
   }
 
-  #takeOne(raw: string, line: number): readonly LogEvent[] {
+  #takeOne(raw: string, { at: collectedAt, line }: LineOrigin): readonly LogEvent[] {
     this.#resembles = undefined;
-    if (raw.length > this.#longest.length) this.#longest = { length: raw.length, wasCut: false };
+    if (raw.length > this.#longest.length) this.#longest = { length: raw.length, cuts: 0 };
     try {
       if (raw.length >= MAX_LINE_CHARS) throw MALFORMED;
       // Text that was copied from a web page may have no-break spaces.
       const text = raw.replaceAll("\u00a0", " ");
       // A terminal cuts all lines at one width, and may drop a space before it.
-      const isAtCut = this.#longest.wasCut && raw.length >= this.#longest.length - 1;
+      const isAtCut = this.#longest.cuts > 0 && raw.length >= this.#longest.length - 1;
       const readings = this.#readMessages(text, isAtCut) ??
         this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
       if (readings === null) {
         if (text.trim() !== "") this.skippedLines++;
         return [];
       }
-      const at = readings.length === 0 ? null : timeOf(text);
+      const at = readings.length === 0 ? null : collectedAt ?? timeOf(text);
       return readings.map(({ happened, node }) => ({ node, at, line, happened }));
     } catch (error) {
       if (error !== MALFORMED) throw error;
-      if (raw.length === this.#longest.length) this.#longest.wasCut = true;
+      if (raw.length === this.#longest.length) this.#longest.cuts++;
       this.skippedLines++;
       return [{ ...unreadable(line), resembles: this.#resembles }];
     }

@@ -1,10 +1,10 @@
 // Joins a struct that is printed on several lines, as by `console.log`, `pprint`, `{:#?}` or indented JSON.
-import { MAX_LINE_CHARS } from "../log_event.ts";
+import { type LineOrigin, MAX_LINE_CHARS } from "../log_event.ts";
 
-/** A line, or several joined ones, with the number of the first. */
+/** A line, or several joined ones, with the origin of the first. */
 export interface JoinedLine {
   readonly text: string;
-  readonly line: number;
+  readonly origin: LineOrigin;
 }
 
 const STRING = /"(?:[^"\\]|\\.){0,9999}"|(?<![\w'])'(?:[^'\\]|\\.){0,9999}'|(?<=\bu)'[^']{0,9999}'/g;
@@ -12,15 +12,17 @@ const STRING = /"(?:[^"\\]|\\.){0,9999}"|(?<![\w'])'(?:[^'\\]|\\.){0,9999}'|(?<=
 const LABEL = /\b(?:Received|Sent|Sending):?$/;
 
 export class LineJoiner {
-  #open: { parts: string[]; chars: number; depth: number; readonly line: number; readonly indent: number } | null =
-    null;
+  #open:
+    | { parts: string[]; chars: number; depth: number; readonly origin: LineOrigin; readonly indent: number }
+    | null = null;
   #label = "";
 
   /** Returns the lines that are complete after this one. */
-  take(text: string, line: number): readonly JoinedLine[] {
+  take(text: string, origin: LineOrigin): readonly JoinedLine[] {
     const [open, trimmed] = [this.#open, text.trim()];
     const indent = text.length - text.trimStart().length;
-    if (open !== null && (indent > open.indent || /^[}\])]/.test(trimmed)) && open.chars < MAX_LINE_CHARS) {
+    const isOpen = open !== null && open.origin.source === origin.source && open.chars < MAX_LINE_CHARS;
+    if (isOpen && (indent > open.indent || /^[}\])]/.test(trimmed))) {
       open.parts.push(trimmed);
       open.chars += trimmed.length;
       return (open.depth += depthOf(trimmed)) > 0 ? [] : this.finish();
@@ -33,8 +35,8 @@ export class LineJoiner {
     const depth = /[{[(,]$/.test(trimmed) && /[{(]/.test(trimmed) && !/Msg[A-Z]|msg_type: Msg|raft-/.test(trimmed)
       ? depthOf(trimmed)
       : 0;
-    if (depth <= 0) return [...earlier, { text: whole, line }];
-    this.#open = { parts: [whole.trimEnd()], chars: whole.length, depth, line, indent };
+    if (depth <= 0) return [...earlier, { text: whole, origin }];
+    this.#open = { parts: [whole.trimEnd()], chars: whole.length, depth, origin, indent };
     return earlier;
   }
 
@@ -42,7 +44,7 @@ export class LineJoiner {
   finish(): readonly JoinedLine[] {
     const open = this.#open;
     this.#open = null;
-    return open === null ? [] : [{ text: open.parts.join(" "), line: open.line }];
+    return open === null ? [] : [{ text: open.parts.join(" "), origin: open.origin }];
   }
 }
 

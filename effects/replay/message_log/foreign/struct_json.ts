@@ -1,5 +1,5 @@
 // Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
-import { objectEnd } from "../native/json_objects.ts";
+import { valueEnd } from "../native/json_objects.ts";
 import { isObject } from "../../../json/struct.ts";
 import { cached } from "../../common/cached.ts";
 import {
@@ -25,7 +25,7 @@ export function parseJsonObjects(line: string): readonly Struct[] {
     if (start === undefined) break;
     // Usually the first object ends the line, and parsing it proves that.
     const rest = i === 0 && line.endsWith("}") && !line.includes("} ", start) ? parse(line.slice(start)) : null;
-    starts.lastIndex = (rest === null ? objectEnd(line, start) : null) ?? line.length;
+    starts.lastIndex = (rest === null ? valueEnd(line, start) : null) ?? line.length;
     const text = line.slice(start, starts.lastIndex);
     const json = rest ?? parse(text);
     if (isObject(json)) structs.push({ start, fields: toFields(json, 0) });
@@ -34,19 +34,6 @@ export function parseJsonObjects(line: string): readonly Struct[] {
     }
   }
   return structs;
-}
-
-/** If the line is a JSON array of objects, the text of each. */
-export function elementsOf(line: string): readonly string[] | null {
-  if (!/^\s*\[\s*\{\s*"/.test(line)) return null;
-  const elements: string[] = [];
-  const next = /[\s,]*(?=\{)/y;
-  for (next.lastIndex = line.indexOf("[") + 1; next.test(line);) {
-    const start = next.lastIndex;
-    next.lastIndex = objectEnd(line, start) ?? line.length;
-    elements.push(line.slice(start, next.lastIndex));
-  }
-  return elements;
 }
 
 function parse(text: string): unknown {

@@ -13,8 +13,9 @@ import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import type { Reducer } from "../../recording/run.ts";
 import { type LogEvent, peerMessageOf } from "../log_event.ts";
-import { LogFold } from "../log_fold.ts";
+import { LogFold, type LogStep } from "../log_fold.ts";
 import { COMPARED_TYPES } from "../reducer_check.ts";
+import { HoleFinder, type Holes } from "./holes.ts";
 import type { MergedOrder } from "./merged_order.ts";
 import type { Life } from "./outline.ts";
 import {
@@ -37,6 +38,8 @@ export class Agreement {
   otherData = 0;
   /** The nodes that sent messages and have no log. */
   readonly missing = new Set<NodeId>();
+  /** The logs that seem to have lost lines. */
+  holes: Holes = new Map();
 }
 
 /** Appends the events of `logs` to `order`. `successions` has the lives of each node, the oldest first. */
@@ -87,6 +90,7 @@ interface Pending {
   copies: Copies | null;
   readonly sends: readonly Copies[];
   readonly after: Node | undefined;
+  readonly step: LogStep | undefined;
 }
 
 /** The position of the merge in the log of one process. */
@@ -100,6 +104,7 @@ class Cursor {
   turn = 0;
   /** The logs that must end before this one begins. */
   readonly predecessors: Cursor[] = [];
+  readonly successors: Cursor[] = [];
   readonly #fold: LogFold;
 
   constructor(readonly log: ProcessLog, readonly messages: RecentMessages, step: Reducer | undefined) {
@@ -119,7 +124,8 @@ class Cursor {
     while (this.pending.length < count && !this.isFolded) {
       const event = this.log.events.get(this.position + this.pending.length);
       const sends: Copies[] = [];
-      for (const { outbox } of this.#fold.take(event)) {
+      const steps = this.#fold.take(event);
+      for (const { outbox } of steps) {
         forEachSent(outbox, (message) => {
           if (!isFromPeer(message)) return;
           const copies = this.messages.copiesOf(message);
@@ -129,7 +135,7 @@ class Cursor {
         });
       }
       const after = this.#fold.nodes.get(event.node);
-      this.pending.push({ event, message: peerMessageOf(event), copies: null, sends, after });
+      this.pending.push({ event, message: peerMessageOf(event), copies: null, sends, after, step: steps.at(0) });
     }
   }
 }
@@ -139,7 +145,7 @@ interface Sender {
   state: Node | undefined;
   /** The highest term that its current process is known to have stored. */
   storedTerm: number;
-  /** Its logs that have not ended. */
+  /** Its logs that have not ended, the oldest last. */
   readonly remaining: ProcessLog[];
   /** The ranges of terms in which it may have taken steps that no log has. */
   readonly gaps: (readonly [first: number, last: number])[];
@@ -170,10 +176,13 @@ class CausalMerge {
   readonly #messages = new RecentMessages();
   readonly #senders = new Map<NodeId, Sender>();
   readonly #agreement = new Agreement();
+  /** Null if no log has a seam. */
+  readonly #holes: HoleFinder | null;
   /** Whether some node has restarted without a term that it had stored. The others run the same host. */
   readonly #losesTerms: boolean;
   #running: Cursor[] = [];
-  #unstarted: readonly Cursor[];
+  /** In the order of the logs. */
+  readonly #unstarted: Set<Cursor>;
   #turn = 0;
 
   constructor(
@@ -183,6 +192,7 @@ class CausalMerge {
     step: Reducer | undefined,
   ) {
     this.#order = order;
+    this.#holes = logs.some(({ seams }) => seams.length > 0) ? new HoleFinder() : null;
     this.#losesTerms = [...successions.values()].some(hasLostTerm);
     const earlier = new Map<ProcessLog, ProcessLog[]>();
     for (const [id, lives] of successions) {
@@ -190,17 +200,18 @@ class CausalMerge {
       own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
       const start = own[0].starts.get(id);
       const gaps = start === undefined || isEmpty(start) ? [] : [[0, start.term] as const];
-      this.#senders.set(id, { state: undefined, storedTerm: 0, remaining: [...own], gaps });
+      this.#senders.set(id, { state: undefined, storedTerm: 0, remaining: own.toReversed(), gaps });
     }
     const cursors = new Map(logs.map((log) => [log, new Cursor(log, this.#messages, step)]));
-    for (const [log, { predecessors }] of cursors) {
-      predecessors.push(...(earlier.get(log) ?? []).flatMap((one) => cursors.get(one) ?? []));
+    for (const [log, cursor] of cursors) {
+      cursor.predecessors.push(...new Set((earlier.get(log) ?? []).flatMap((one) => cursors.get(one) ?? [])));
+      for (const { successors } of cursor.predecessors) successors.push(cursor);
     }
-    this.#unstarted = [...cursors.values()];
+    this.#unstarted = new Set(cursors.values());
   }
 
   run(onMerged: JoinHooks["onMerged"]): Agreement {
-    this.#startLogs();
+    this.#startLogs([...this.#unstarted]);
     while (this.#running.length > 0) {
       let next = this.#running[0];
       let readiness = WAITING;
@@ -213,15 +224,18 @@ class CausalMerge {
       this.#advance(readiness === WAITING ? this.#breakDeadlock() : next);
       if (this.#turn % EVENTS_PER_CALL === 0) onMerged(EVENTS_PER_CALL);
     }
+    if (this.#holes !== null) this.#agreement.holes = this.#holes.found;
     return this.#agreement;
   }
 
-  #startLogs(): void {
-    const due = this.#unstarted.filter(({ predecessors }) => predecessors.every(({ hasEnded }) => hasEnded));
+  #startLogs(candidates: readonly Cursor[]): void {
+    const due = candidates.filter((one) =>
+      this.#unstarted.has(one) && one.predecessors.every(({ hasEnded }) => hasEnded)
+    );
     // Processes that share several nodes may seem to precede each other.
-    const started = due.length + this.#running.length > 0 ? due : this.#unstarted.slice(0, 1);
-    this.#unstarted = this.#unstarted.filter((cursor) => !started.includes(cursor));
+    const started = due.length + this.#running.length > 0 ? due : firstOf(this.#unstarted);
     for (const cursor of started) {
+      this.#unstarted.delete(cursor);
       // A header has no time. That of a restart waits for the time of the line after it.
       if (cursor.predecessors.length > 0) cursor.at = cursor.log.events.at(cursor.log.starts.size)?.at ?? -Infinity;
       this.#running.push(cursor);
@@ -245,8 +259,15 @@ class CausalMerge {
 
   /** Chooses the delivery that has least to gain from waiting. The choice must never blame a correct host. */
   #breakDeadlock(): Cursor {
-    for (const cursor of [...this.#running, ...this.#unstarted]) {
-      if (cursor.predecessors.every(({ isFolded }) => isFolded)) cursor.foldAhead(LOOKAHEAD_EVENTS);
+    for (const first of this.#running) {
+      const ahead = new Set([first]);
+      let budget = LOOKAHEAD_EVENTS;
+      for (const cursor of ahead) {
+        if (budget <= 0 || !cursor.predecessors.every(({ isFolded }) => isFolded)) continue;
+        cursor.foldAhead(LOOKAHEAD_EVENTS);
+        if (cursor !== first) budget -= cursor.pending.length;
+        for (const next of cursor.successors) ahead.add(next);
+      }
     }
     // A message may have been forgotten during a long wait, and sent since.
     for (const cursor of this.#running) this.#prepare(cursor);
@@ -272,13 +293,15 @@ class CausalMerge {
   #mayBeLost({ from, term, type }: PeerMessage): boolean {
     // A pre-vote has a future term, and a forwarded request may have none.
     const hasOwnTerm = term > 0 && !type.includes("PreVote");
-    return this.#senders.get(from)?.gaps.some(([first, last]) => !hasOwnTerm || (first <= term && term <= last)) ??
-      false;
+    return this.#senders.get(from)?.gaps.findLast(([first, last]) => !hasOwnTerm || (first <= term && term <= last)) !==
+      undefined;
   }
 
   #advance(cursor: Cursor): void {
-    const { after, copies, event, message, sends } = cursor.pending[0];
+    const { after, copies, event, message, sends, step } = cursor.pending[0];
     const isUnconfirmed = message !== null && copies !== null && this.#deliver(message, copies);
+    const isSenderKnown = message !== null && this.#senders.has(message.from);
+    if (step !== undefined) this.#holes?.stepped(cursor.log, cursor.position, step, isSenderKnown);
     this.#order.push(cursor.log, cursor.position++, isUnconfirmed);
     cursor.pending.shift();
     cursor.turn = ++this.#turn;
@@ -307,18 +330,24 @@ class CausalMerge {
       return false;
     }
     if (hasSnapshot(sender, message)) return false;
-    if (this.#mayBeLost(message)) return true;
-    if (isCompared(message)) agreement.contradicted++;
-    return false;
+    const mayBeLost = this.#mayBeLost(message);
+    if (isCompared(message) && !this.#isAltered(message)) this.#holes?.neverSent(message.from, mayBeLost);
+    if (isCompared(message) && !mayBeLost) agreement.contradicted++;
+    return mayBeLost;
+  }
+
+  /** Whether the message is a vote that its sender's reducer has refused. */
+  #isAltered(message: PeerMessage): boolean {
+    return message.type === "RequestVoteResponse" && this.#messages.copiesOf({ ...message, granted: false }).sent > 0;
   }
 
   #endLog(cursor: Cursor): void {
     for (const id of cursor.log.starts.keys()) {
       const sender = this.#senders.get(id);
       if (sender === undefined) continue;
-      sender.remaining.splice(sender.remaining.indexOf(cursor.log), 1);
+      sender.remaining.splice(sender.remaining.lastIndexOf(cursor.log), 1);
       // A node stores its term before it sends a message in it, unless its host is one that loses terms.
-      const restartTerm = sender.remaining.at(0)?.starts.get(id)?.term ?? Infinity;
+      const restartTerm = sender.remaining.at(-1)?.starts.get(id)?.term ?? Infinity;
       const term = sender.state?.term ?? 0;
       // A process whose whole log is lost may have started in between, from the stored term.
       sender.gaps.push([
@@ -327,7 +356,7 @@ class CausalMerge {
       ]);
     }
     this.#running = this.#running.filter((one) => one !== cursor);
-    this.#startLogs();
+    this.#startLogs(cursor.successors);
   }
 }
 
@@ -341,6 +370,10 @@ function hasLostTerm(lives: readonly Life[]): boolean {
 function storedTermAfter({ happened }: LogEvent, before: number): number {
   if ("state" in happened) return happened.state.term;
   return "message" in happened && confirmsWrite(happened.message) ? Math.max(before, happened.message.term) : before;
+}
+
+function firstOf<A>([first]: Iterable<A>): readonly A[] {
+  return first === undefined ? [] : [first];
 }
 
 function isEarlier(a: Cursor, b: Cursor): boolean {

@@ -1,13 +1,17 @@
 // Joins the logs that `recordLog` wrote in separate processes into runs, each of which is then checked like one log.
 import type { NodeId } from "../../../../core/entry.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
+import { DisjointSets } from "../../common/disjoint_sets.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { groupBy } from "../../../runtime/group_by.ts";
 import { LazyList } from "../../common/lazy_list.ts";
-import type { Events } from "../log_event.ts";
+import { type Events, type Interruption, peerMessageOf } from "../log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
+import type { Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
-import { outlinesOf } from "./outline.ts";
-import { isEmpty, type JoinHooks, type ProcessLog } from "./process_log.ts";
+import { Outline, outlinesOf } from "./outline.ts";
+import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "./process_log.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {
@@ -17,11 +21,25 @@ export interface JoinedFiles {
   readonly merged: MergedFiles | null;
   /** Whether the logs of other nodes, or earlier logs of these, are missing. */
   readonly isIncomplete: boolean;
+  /** The places at which lines turned out to be lost. */
+  readonly holes: readonly Hole[];
+  /** The number of messages in excerpts that may belong to another run. */
+  readonly uncheckedMessages: number;
+}
+
+export interface Hole extends Interruption {
+  readonly file: number;
 }
 
 export interface MergedFiles {
-  /** Their lines are numbered consecutively. `missing` has the nodes that sent messages and have no log. */
-  readonly runs: readonly { readonly events: Events; readonly missing: readonly NodeId[] }[];
+  /** Their lines are numbered consecutively. */
+  readonly runs: readonly {
+    readonly events: Events;
+    /** The nodes that sent messages and have no log. */
+    readonly missing: readonly NodeId[];
+    /** The deliveries in the run's excerpts. */
+    readonly unfolded?: Events;
+  }[];
   readonly placeOf: (line: number) => { readonly file: number; readonly line: number };
 }
 
@@ -36,26 +54,89 @@ interface Merge {
   readonly agreement: Agreement;
 }
 
-export function joinLogs(logs: readonly ProcessLog[], hooks: JoinHooks): readonly JoinedFiles[] {
-  if (logs.length === 1) return [{ files: [logs[0].file], merged: null, isIncomplete: false }];
-  const runs = findClusters(outlinesOf(logs, hooks)).flatMap(({ mayBeSeveralRuns, parts }): readonly Run[] => {
-    const merge = parts.length > 1 ? mergeCluster(parts.flat(), hooks) : null;
-    return merge !== null && isOneRun(merge.agreement, mayBeSeveralRuns)
-      ? [{ cluster: parts.flat(), merge }]
-      : parts.map((cluster) => ({ cluster, merge: null }));
-  });
-  return bySharedFiles(runs).map((own) => {
+export function joinLogs(
+  given: readonly ProcessLog[],
+  givenExcerpts: readonly Excerpt[],
+  hooks: JoinHooks,
+): readonly JoinedFiles[] {
+  const { excerpts, holes, runs } = findIntactRuns(given, hooks);
+  const groups = bySharedFiles(runs);
+  const owned = new Set(groups.flatMap(filesOf));
+  const excerptsByFile = groupBy([...givenExcerpts, ...excerpts], ({ file }) => file);
+  const holesByFile = groupBy(holes, ({ file }) => file);
+  return groups.map((own) => {
     const outlines = own.flatMap(({ cluster }) => cluster);
-    const lives = outlines.flatMap(({ lives }) => [...lives.values()]);
-    const nodes = new Set(lives.map(({ start }) => start.id));
+    const starts = outlines.flatMap(({ log }) => [...log.starts.values()]);
+    const nodes = new Set(starts.map(({ id }) => id));
+    const newNodes = new Set(starts.filter(isEmpty).map(({ id }) => id));
+    // What a node received before it began anew may be from another cluster.
+    const belongs = ({ events, isContinuation }: Excerpt): boolean =>
+      own.length === 1 && (isContinuation || !events.some(({ node }) => newNodes.has(node)));
+    // A file without any header has only its nodes to show its run.
+    const adopted = runs.length > 1
+      ? []
+      : [...excerptsByFile].filter(([file, some]) => !owned.has(file) && some.every(belongs));
+    const files = [...filesOf(own), ...adopted.map(([file]) => file)].sort((a, b) => a - b);
+    const all = files.flatMap((file) => excerptsByFile.get(file) ?? []);
     const merges = (): readonly Merge[] => own.map(({ cluster, merge }) => merge ?? mergeCluster(cluster, hooks));
     return {
-      files: filesOf(own),
-      merged: outlines.length === 1 ? null : numberLines(merges()),
-      isIncomplete: lives.every(({ start }) => !isEmpty(start)) ||
-        lives.some(({ start }) => start.configuration.voters.some((id) => !nodes.has(id))),
+      files,
+      merged: outlines.length === 1 && all.length === 0 ? null : numberLines(merges(), all.filter(belongs)),
+      isIncomplete: newNodes.size === 0 ||
+        starts.some(({ configuration }) => configuration.voters.some((id) => !nodes.has(id))),
+      holes: files.flatMap((file) => holesByFile.get(file) ?? []),
+      uncheckedMessages: all.reduce((sum, one) => sum + (belongs(one) ? 0 : countMessages(one.events)), 0),
     };
   });
+}
+
+function countMessages(events: Events): number {
+  return events.filter(({ happened }) => "message" in happened).length;
+}
+
+/** Finds the runs, and truncates each log that turns out to have lost lines. */
+function findIntactRuns(
+  given: readonly ProcessLog[],
+  hooks: JoinHooks,
+): { readonly runs: readonly Run[]; readonly excerpts: readonly Excerpt[]; readonly holes: readonly Hole[] } {
+  const [excerpts, holes]: [Excerpt[], Hole[]] = [[], []];
+  for (let logs = given;;) {
+    const { found, runs } = findRuns(logs, hooks);
+    if (found.size === 0) return { runs, excerpts, holes };
+    logs = logs.flatMap((log) => {
+      const seam = found.get(log);
+      if (seam === undefined) return [log];
+      const parts = truncatedAt(log, seam);
+      excerpts.push(...parts.excerpts);
+      holes.push({ ...seam, file: log.file });
+      return parts.logs;
+    });
+  }
+}
+
+function findRuns(
+  logs: readonly ProcessLog[],
+  hooks: JoinHooks,
+): { readonly runs: readonly Run[]; readonly found: Holes } {
+  const clusters = logs.length === 1
+    ? [{ parts: [[new Outline(logs[0])]], mayBeSeveralRuns: false }]
+    : findClusters(outlinesOf(logs, hooks));
+  const evidence: Agreement[] = [];
+  const runs = clusters.flatMap(({ mayBeSeveralRuns, parts }): readonly Run[] => {
+    const merge = parts.length > 1 ? mergeCluster(parts.flat(), hooks) : null;
+    const isJoined = merge !== null && isOneRun(merge.agreement, mayBeSeveralRuns);
+    // Lost lines also keep the logs of one run from confirming each other.
+    if (merge !== null && (isJoined || (!mayBeSeveralRuns && merge.agreement.otherData === 0))) {
+      evidence.push(merge.agreement);
+    }
+    if (isJoined) return [{ cluster: parts.flat(), merge }];
+    return parts.map((cluster) => {
+      const own = cluster.some(({ log }) => log.seams.length > 0) ? mergeCluster(cluster, hooks) : null;
+      if (own !== null) evidence.push(own.agreement);
+      return { cluster, merge: own };
+    });
+  });
+  return { runs, found: new Map(evidence.flatMap(({ holes }) => [...holes])) };
 }
 
 /**
@@ -93,23 +174,25 @@ function filesOf(runs: readonly Run[]): readonly number[] {
 
 /** Groups the runs so that each file is in one group. */
 function bySharedFiles(runs: readonly Run[]): readonly (readonly Run[])[] {
-  let groups: readonly { readonly runs: readonly Run[]; readonly files: readonly number[] }[] = [];
-  for (const run of runs) {
-    const own = new Set(filesOf([run]));
-    const related = groups.filter(({ files }) => files.some((file) => own.has(file)));
-    const united = [...related.flatMap(({ runs }) => runs), run];
-    groups = [...groups.filter((group) => !related.includes(group)), { runs: united, files: filesOf(united) }];
-  }
-  return groups.map(({ runs }) => runs);
+  const groups = new DisjointSets(runs.map((run) => [run]));
+  const firstRuns = new Map<number, Run>();
+  for (const run of runs) for (const file of filesOf([run])) groups.unite(entryOf(firstRuns, file, () => run), run);
+  return [...groupBy(runs, (run) => groups.of(run)).values()];
 }
 
-function numberLines(merges: readonly Merge[]): MergedFiles {
+/** `excerpts` belong to the only run. */
+function numberLines(merges: readonly Merge[], excerpts: readonly Excerpt[]): MergedFiles {
+  const folded = merges.map(({ order }) => order.length);
+  for (const excerpt of excerpts) {
+    excerpt.events.forEach((event, i) => void (peerMessageOf(event) !== null && merges[0].order.push(excerpt, i)));
+  }
   let total = 0;
   const offsets = merges.map(({ order }) => (total += order.length) - order.length);
   return {
     runs: merges.map(({ agreement, order }, i) => ({
-      events: order.events(offsets[i]),
+      events: order.events(offsets[i]).slice(0, folded[i]),
       missing: [...agreement.missing].sort((a, b) => a - b),
+      unfolded: order.events(offsets[i]).slice(folded[i]),
     })),
     placeOf: (line) => {
       const at = lastUpTo(merges.length, (i) => offsets[i], line - 1);

@@ -8,8 +8,8 @@ import { isSelfAddressed } from "../../common/message_origin.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
 import type { Reducer } from "../../recording/run.ts";
-import type { Events, LogEvent } from "../log_event.ts";
-import type { LogHeader } from "../native/log_reader.ts";
+import type { Events, Interruption, LogEvent } from "../log_event.ts";
+import type { LogReader } from "../native/log_reader.ts";
 
 export interface ProcessLog {
   /** The position of its file among those that are read. */
@@ -20,6 +20,26 @@ export interface ProcessLog {
   readonly events: Events;
   /** The states that the header gives to the other nodes. */
   readonly implied: readonly LogEvent[];
+  /** The places among its events at which lines may be lost, in order. */
+  readonly seams: readonly Seam[];
+}
+
+export interface Seam extends Interruption {
+  /** The position of the first event after it. */
+  readonly position: number;
+}
+
+/** Steps whose nodes are in unknown states, because their header or some steps before them are missing. */
+export interface Excerpt {
+  readonly file: number;
+  readonly events: Events;
+  /** Whether they continue a process that has a log. Otherwise they may come from an earlier cluster. */
+  readonly isContinuation: boolean;
+}
+
+export interface ProcessLogs {
+  readonly logs: readonly ProcessLog[];
+  readonly excerpts: readonly Excerpt[];
 }
 
 export interface JoinHooks {
@@ -32,25 +52,51 @@ export interface JoinHooks {
 export const EVENTS_PER_CALL = 4_096;
 
 /** Splits the events of a file at its headers. A process that logged no step is left out. */
-export function processLogsOf(file: number, events: Events, headers: readonly LogHeader[]): readonly ProcessLog[] {
+export function processLogsOf(
+  file: number,
+  events: Events,
+  { headers, interruptions }: Pick<LogReader, "headers" | "interruptions">,
+): ProcessLogs {
+  const countBefore = (some: Events, line: number): number => countUpTo(some.length, (i) => some.get(i).line, line - 1);
   const positions = headers.map(({ line, states }) => {
     // A line that lacks only its line break is followed by the next header.
-    const first = countUpTo(events.length, (i) => events.get(i).line, line - 1);
+    const first = countBefore(events, line);
     return first + events.slice(first).findIndex((event) => stateOf(event) === states[0]);
   });
-  return headers.flatMap(({ starts, states }, i): readonly ProcessLog[] => {
+  const opening = events.slice(0, positions[0]);
+  const hasExcerpt = opening.some(({ happened }) => "message" in happened);
+  const excerpts: Excerpt[] = hasExcerpt ? [{ file, events: opening, isContinuation: false }] : [];
+  const interruptionsUpTo = (line: number): number =>
+    countUpTo(interruptions.length, (i) => interruptions[i].line, line);
+  const logs = headers.flatMap(({ line, starts, states }, i): readonly ProcessLog[] => {
     if (starts.size === 0) return [];
     const end = positions[i] + states.length;
     const header = events.slice(positions[i], end);
     const isUsed = (event: LogEvent): boolean => starts.get(event.node) === stateOf(event);
-    const statements = events.slice(0, i === 0 ? positions[0] : 0);
-    return [{
-      file,
-      starts,
-      events: LazyList.concat([statements, header.filter(isUsed), events.slice(end, positions[i + 1])]),
-      implied: [...header].filter(({ node }) => !starts.has(node)),
-    }];
+    const statements = opening.slice(0, i === 0 && !hasExcerpt ? opening.length : 0);
+    const own = LazyList.concat([statements, header.filter(isUsed), events.slice(end, positions[i + 1])]);
+    const seams = interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
+      .map((one) => ({ ...one, position: countBefore(own, one.line) })).filter(({ position }) => position < own.length);
+    const log = { file, starts, events: own, implied: [...header].filter(({ node }) => !starts.has(node)), seams };
+    const loss = seams.find(({ isCertain }) => isCertain);
+    if (loss === undefined) return [log];
+    const parts = truncatedAt(log, loss);
+    excerpts.push(...parts.excerpts);
+    return parts.logs;
   });
+  return { logs, excerpts };
+}
+
+/** Ends a log where it has lost lines. It then resembles that of a process that was killed there. */
+export function truncatedAt(log: ProcessLog, { position }: Seam): ProcessLogs {
+  const events = log.events.slice(0, position);
+  const states = new Set(events.map(stateOf));
+  const starts = new Map([...log.starts].filter(([, start]) => states.has(start)));
+  const seams = log.seams.filter((seam) => seam.position < position);
+  return {
+    logs: starts.size === 0 ? [] : [{ ...log, starts, events, seams }],
+    excerpts: [{ file: log.file, events: log.events.slice(position), isContinuation: true }],
+  };
 }
 
 function stateOf({ happened }: LogEvent): Node | null {

@@ -84,13 +84,14 @@ export class JsonObjectSplitter {
   }
 }
 
-/** The position after the object that opens at `start`, or null if it does not close. */
-export function objectEnd(text: string, start: number): number | null {
+/** The position after the object or string that opens at `start`, or null if it does not close. */
+export function valueEnd(text: string, start: number): number | null {
   for (let at = start, depth = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) at = closingQuote(text, at);
     else if (code === OPEN_BRACE) depth++;
-    else if (code === CLOSE_BRACE && --depth === 0) return at + 1;
+    else if (code === CLOSE_BRACE) depth--;
+    if (depth === 0 && at < text.length) return at + 1;
   }
   return null;
 }

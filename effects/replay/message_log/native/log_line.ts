@@ -174,6 +174,17 @@ function headerIn(text: string): Readonly<Record<string, unknown>> | null {
 /** How `recordLog` begins a header. */
 export const RECORDED_HEADER_START = '{"version":"';
 
+/** The starts of a header, and of a step or a state, exactly as `recordLog` writes them. They may follow any text. */
+export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
+export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;
+
+const RECORDED_LINE = new RegExp(`^(?:${RECORDED_STEP.source}|(?:\\{.*?)?${RECORDED_HEADER.source})`);
+
+/** Whether `recordLog` wrote the line. A header may follow half a line of a killed process. */
+export function isRecordedLine(line: string): boolean {
+  return RECORDED_LINE.test(line);
+}
+
 /** Where a header of `recordLog` begins that ends this line, or -1. It may follow half a line of a killed process. */
 export function recordedHeaderStart(text: string): number {
   const start = Math.max(0, text.lastIndexOf(RECORDED_HEADER_START));

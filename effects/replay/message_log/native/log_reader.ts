@@ -1,17 +1,18 @@
 // Reads a message log in this library's own format.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import { listInWords } from "../../../runtime/words.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { RecordingError } from "../../recording/record.ts";
-import { type JsonObject, JsonObjectSplitter, objectEnd } from "./json_objects.ts";
+import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
 import type { JsonCodec } from "../../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../statements.ts";
 import { SUPPORTED_FORMATS } from "../formats.ts";
-import type { EventReader, LogEvent } from "../log_event.ts";
+import type { EventReader, Interruption, LineOrigin, LogEvent } from "../log_event.ts";
 import {
   decodeLine,
   type DiskMode,
@@ -20,9 +21,11 @@ import {
   HEADER_EXAMPLE,
   headerCodec,
   INVALID_NODES,
+  isRecordedLine,
   MESSAGE_EXAMPLE,
   optionsInVersion,
   RECORDED_HEADER_START,
+  RECORDED_STEP,
   recordedHeaderStart,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
@@ -35,14 +38,12 @@ import { isObject, previewJson, UNKNOWN_FIELD } from "../../../json/struct.ts";
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
 
-/** The start of a step or a state, exactly as `recordLog` writes it. */
-export const RECORDED_STEP: RegExp = /^\{"node":\d+,(?:"at":[\d.e+-]+,)?"(?:message":\{"type":"|state":\{)/;
-
-/** Its header, which may follow half a line. */
-const RECORDED_HEADER = /^(?:[{\0].*?)?\{"version":"1\.\d+","nodes":\[/;
-
-export function isRecordedLine(line: string): boolean {
-  return RECORDED_STEP.test(line) || RECORDED_HEADER.test(line);
+/** Whether a line is a step or a state of `recordLog`, and not another implementation's message in the same envelope. */
+export function isRecordedStep(text: string): boolean {
+  if (text.search(RECORDED_STEP) !== 0) return false;
+  return O.exists(({ message }: JsonObject["value"]) => message === undefined || E.isRight(Message.decode(message)))(
+    O.tryCatch(() => JSON.parse(text)),
+  );
 }
 
 /** The limit of a `Date`. */
@@ -66,20 +67,22 @@ export interface LogHeader {
 export interface LogReaderOptions {
   /** Whether to refuse quoted ids, unknown fields and types in another case. */
   readonly isStrict?: boolean;
-  /** Whether to skip the lines that `recordLog` did not write, instead of refusing them. */
+  /** Whether `recordLog` wrote the log, but not every line of it. Its first header may be missing too. */
   readonly skipsText?: boolean;
   /** The readers of several files share one instance. */
   readonly statedLogs?: StatedLogs;
+  /** For a log in several files. */
+  readonly locate?: (line: number) => { readonly file: string; readonly line: number };
 }
 
 export class LogReader implements EventReader {
   readonly format = "raftfold";
   skippedLines = 0;
   messages = 0;
+  /** 0 while there is none. */
+  firstMessageLine = 0;
   /** The header's `disk` field, if present. */
   disk: DiskMode | null = null;
-  /** Whether the log involves several nodes but has no header, so that their initial states are unknown. */
-  lacksHeader = false;
   /** The unknown fields that were ignored, each with its first line. */
   readonly ignoredFields = new Map<string, number>();
   /** Whether some line states the voters or an applied command. */
@@ -90,7 +93,9 @@ export class LogReader implements EventReader {
   readonly headers: LogHeader[] = [];
   /** The lines of a recorded log that their process did not finish, and that were ignored. */
   readonly halfLines: number[] = [];
-  readonly #file: string;
+  /** The places at which lines may be missing. */
+  readonly interruptions: Interruption[] = [];
+  readonly #locate: NonNullable<LogReaderOptions["locate"]>;
   readonly #isStrict: boolean;
   readonly skipsText: boolean;
   readonly #statedLogs: StatedLogs;
@@ -105,6 +110,7 @@ export class LogReader implements EventReader {
   /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
   #soleNode: NodeId | null = null;
   #hasImplicitReceiver = false;
+  #hasSeveralNodes = false;
   readonly #started = new Set<NodeId>();
   /** The last index of the latest append on each link, by receiver and sender. */
   readonly #appended = new Map<NodeId, Map<NodeId, number>>();
@@ -112,17 +118,23 @@ export class LogReader implements EventReader {
   /** `file` is used in error messages. */
   constructor(
     file: string,
-    { isStrict = false, skipsText = false, statedLogs = new StatedLogs() }: LogReaderOptions = {},
+    { isStrict = false, skipsText = false, statedLogs = new StatedLogs(), locate }: LogReaderOptions = {},
   ) {
     this.#statedLogs = statedLogs;
     this.#isStrict = isStrict;
     this.skipsText = skipsText;
-    this.#file = file;
+    this.#locate = locate ?? ((line) => ({ file, line }));
   }
 
   /** Whether a program wrote the log, or was killed while it wrote the header. */
   get isRecorded(): boolean {
-    return this.disk === "logged" || this.halfLines.length > 0;
+    return this.disk === "logged" || (this.halfLines.length > 0 && this.messages === 0);
+  }
+
+  /** Whether the initial states of the nodes are unknown. A handwritten log of a single node needs no header. */
+  get lacksHeader(): boolean {
+    if (this.skipsText) return this.messages > 0 && this.headers.every(({ starts }) => starts.size === 0);
+    return this.headers.length === 0 && this.#hasSeveralNodes;
   }
 
   /** Whether the first node's initial state is a guess, because no header or state line gives it. */
@@ -130,14 +142,14 @@ export class LogReader implements EventReader {
     return this.#soleNode !== null;
   }
 
-  take(text: string): readonly LogEvent[] {
-    const line = ++this.#linesRead;
+  take(text: string, origin?: LineOrigin): readonly LogEvent[] {
+    const line = this.#linesRead = origin?.line ?? this.#linesRead + 1;
     const statement = /^raftfold:/i.test(text) ? statementOf(text, (name) => this.#statedId(name)) : null;
     const { fields = [], happened } = statement ?? {};
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
     this.hasStatements ||= happened !== undefined;
     if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
-    if (this.skipsText && !isRecordedLine(text)) {
+    if (this.skipsText && !isRecordedLine(text) && (!text.startsWith('{"node":') || text.endsWith("}"))) {
       if (text.trim() !== "") this.skippedLines++;
       return [];
     }
@@ -145,26 +157,33 @@ export class LogReader implements EventReader {
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
 
+  /** Notes that lines may be missing here. They certainly are if the previous line is unfinished. */
+  interrupt(interruption: Interruption): void {
+    if (!interruption.isCertain) this.#dropTruncatedLine();
+    this.interruptions.push(interruption);
+    this.#objects.discard();
+  }
+
   finish(): void {
     const start = this.#lastText.slice(0, RECORDED_HEADER_START.length);
     const isHalfHeader = this.#started.size === 0 && RECORDED_HEADER_START.startsWith(start);
-    if (this.disk === "logged" || isHalfHeader) this.#dropHalfLine();
+    if (this.disk === "logged" || this.skipsText || isHalfHeader) this.#dropHalfLine();
     this.#objects.finish();
   }
 
   /** A killed process may leave half a line. The file then ends, or continues with the header of the next process. */
   #objectsIn(text: string, line: number): readonly JsonObject[] {
-    const mayBeRecorded = this.disk === "logged" || this.#started.size === 0;
+    const mayBeRecorded = this.disk === "logged" || this.skipsText || this.#started.size === 0;
     const start = mayBeRecorded && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
     if (start >= 0) this.#dropHalfLine();
+    else if (this.skipsText) this.#dropTruncatedLine();
     if (text !== "") {
       this.#lastLine = line;
       this.#lastText = text;
     }
-    // After a power failure, zeros may stand for the lines that were not written.
-    if (start <= 0 || !(text.startsWith("{") || text.startsWith("\0"))) return this.#objects.take(text, line);
+    if (start <= 0 || !text.startsWith("{")) return this.#objects.take(text, line);
     // The process may have written all but the line break, and the processes after it only a part of their headers.
-    const end = objectEnd(text.slice(0, start), 0);
+    const end = valueEnd(text.slice(0, start), 0);
     const whole = end !== null && !text.slice(1, end).includes(RECORDED_HEADER_START) ? text.slice(0, end) : "";
     if (whole.length < start) this.halfLines.push(line);
     return [...this.#objects.take(whole, line), ...this.#objects.take(text.slice(start), line)];
@@ -175,6 +194,11 @@ export class LogReader implements EventReader {
     if (line === 0 || line < this.#lastLine) return;
     this.halfLines.push(line);
     this.#objects.discard();
+  }
+
+  #dropTruncatedLine(): void {
+    const line = this.#objects.openLine;
+    if (line > 0) this.interrupt({ line, cause: "a line is truncated", isCertain: true });
   }
 
   #statedId(name: string): NodeId {
@@ -198,7 +222,7 @@ export class LogReader implements EventReader {
 
   #read({ line, value: typed }: JsonObject): readonly LogEvent[] {
     this.#line = line;
-    const recorded = this.disk === "logged" ? this.#readRecorded(typed) : null;
+    const recorded = this.disk === "logged" || this.skipsText ? this.#readRecorded(typed) : null;
     if (recorded !== null) return [recorded];
     const value = this.#isStrict ? typed : withPlainSpelling(typed);
     if ("nodes" in value) return this.#readHeader(value);
@@ -221,28 +245,31 @@ export class LogReader implements EventReader {
     if (message === null) return null;
     this.#noteMessage(message);
     this.#noteStart(node);
+    this.firstMessageLine ||= this.#line;
     this.messages++;
     return { node, at: hasTime ? at : null, line: this.#line, happened: { message } };
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
-    const isRestart = this.disk === "logged" && isObject(value) && value.disk === "logged";
-    if (this.#started.size > 0 && this.headers.length === 0 && isObject(value) && value.disk === "logged") {
-      throw this.#failure(
-        "the lines before this header have none. If the file was rotated, put its earlier part first",
-      );
-    }
+    const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
     }
     this.#started.clear();
+    this.#soleNode = null;
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = optionsInVersion(given, version);
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
     this.#cluster = { options, voters };
-    const states = nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}));
+    // New nodes differ only in their ids. Sharing the rest keeps a header's cost linear in the number of its nodes.
+    let model: Node | undefined;
+    const states = nodes.map((node, i) =>
+      isObject(node)
+        ? this.#start(voters[i], node)
+        : this.#register({ ...model ??= this.#start(voters[i], {}), id: voters[i] })
+    );
     this.headers.push({ line: this.#line, states, starts: new Map() });
     return states.map((state) => this.#stateEvent(state, null));
   }
@@ -264,6 +291,7 @@ export class LogReader implements EventReader {
       this.#noteMissingHeader(message.from);
     }
     this.#noteStart(id);
+    this.firstMessageLine ||= this.#line;
     this.messages++;
     for (let i = 0; i < count; i++) events.push({ node: id, at, line: this.#line, happened: { message } });
     return events;
@@ -301,7 +329,7 @@ export class LogReader implements EventReader {
   }
 
   #addNode(id: NodeId): LogEvent {
-    if (this.#cluster !== null) {
+    if (this.#cluster !== null && this.interruptions.length === 0) {
       const known = listInWords([...this.#started]);
       throw this.#failure(
         `node ${id} is not in the header (${known}). If it joins later, add {"node":${id},"state":{}} before this line`,
@@ -321,7 +349,7 @@ export class LogReader implements EventReader {
   }
 
   #noteMissingHeader(id: NodeId): void {
-    this.lacksHeader = true;
+    this.#hasSeveralNodes = true;
     if (!this.#hasImplicitReceiver && isId(id)) return;
     throw this.#failure(
       `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${HEADER_EXAMPLE} ` +
@@ -341,10 +369,14 @@ export class LogReader implements EventReader {
     const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
     const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
-    this.#started.add(id);
-    this.nodes.add(id);
     const log = this.#statedLogs.share(node.log);
-    return log === node.log ? node : { ...node, log };
+    return this.#register(log === node.log ? node : { ...node, log });
+  }
+
+  #register(node: Node): Node {
+    this.#started.add(node.id);
+    this.nodes.add(node.id);
+    return node;
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {
@@ -357,7 +389,8 @@ export class LogReader implements EventReader {
   }
 
   #failure(reason: string, line: number = this.#line): RecordingError {
-    return new RecordingError({ file: this.#file, at: line, unit: "line" }, reason);
+    const { file, line: at } = this.#locate(line);
+    return new RecordingError({ file, at, unit: "line" }, reason);
   }
 }
 

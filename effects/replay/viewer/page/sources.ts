@@ -1,8 +1,8 @@
 // Reads served recordings and local files as sources for a timeline.
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../runtime/input/gzip.ts";
-import { isBlank, TextLines, type TextLinesOptions } from "../../../runtime/input/text_lines.ts";
-import { HEAD_BYTES, kindOfContent } from "../../open/content_kind.ts";
+import { decodeLines, isBlank, TextLines, type TextLinesOptions } from "../../../runtime/input/text_lines.ts";
+import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../open/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
 
@@ -46,8 +46,8 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
 
 async function formatOf(file: File): Promise<SourceInfo["format"]> {
   const { value: head = new Uint8Array() } = await (await decompressed(file.stream())).getReader().read();
-  const firstLine = new TextLines({ fatal: false }).push(head).find((line) => !isBlank(line)) ?? "";
-  const kind = await kindOfContent(head.subarray(0, HEAD_BYTES), () => Promise.resolve(firstLine));
+  const firstLine = decodeLines(head, { fatal: false }).find((line) => !isBlank(line)) ?? "";
+  const kind = await kindOfContent(withoutLeadingZeros(head).subarray(0, HEAD_BYTES), () => Promise.resolve(firstLine));
   if (kind === "other") throw new Error(`${file.name} is not a recording or a message log.`);
   return kind === "segment" ? "segments" : kind;
 }

@@ -1,0 +1,107 @@
+// Says what the readers have left out of a run's files, or have read only in part.
+import { previewJson } from "../../json/struct.ts";
+import { groupBy } from "../../runtime/group_by.ts";
+import { many } from "../common/describe.ts";
+import type { ParsedLog } from "./check_log.ts";
+import { describeCut } from "./choose_reader.ts";
+import { ForeignReader } from "./foreign/foreign_reader.ts";
+import { FORMATS, LINE_TO_ADD } from "./formats.ts";
+import type { Hole } from "./join/join_logs.ts";
+import { isUnreadable } from "./log_event.ts";
+import { LogReader } from "./native/log_reader.ts";
+import type { ParsedFile } from "./parse_log.ts";
+import type { Note } from "./findings.ts";
+
+const MAX_LINES_LISTED = 5;
+
+const ONLY_MESSAGES = "only for the rules that need no state";
+
+type DescribePlace = (place: { readonly file: string; readonly line: number }) => string;
+
+/** Says where the saved files have lost lines. */
+export function describeLosses(files: readonly ParsedFile[], holes: readonly Hole[]): readonly string[] {
+  const ofHoles = holes.map(({ cause, file, line }) => {
+    const place = files.find(({ log }) => log.index === file)?.log.describe(line);
+    return `Lines seem to be lost before ${place}, where ${cause}: later steps do not follow from the earlier ones. ` +
+      `Up to the next header, they are checked ${ONLY_MESSAGES}. copytruncate can lose lines. ` +
+      "If none is lost, concatenate the files.";
+  });
+  return [...new Set([...files.flatMap(describeMissingHeader), ...files.flatMap(describeInterruptions), ...ofHoles])];
+}
+
+function describeInterruptions({ choice, log, losses }: ParsedFile): readonly string[] {
+  const effect = choice.kind === "native" ? ` Up to the next header, the steps are checked ${ONLY_MESSAGES}.` : "";
+  return [...groupBy(losses, ({ cause }) => cause)].map(([cause, [{ line }, ...others]]) => {
+    const more = others.length === 0 ? "" : ` and in ${many(others.length, "more place")}`;
+    return `At ${log.describe(line)}${more}, ${cause}.${effect}`;
+  });
+}
+
+function describeMissingHeader({ log, reader }: ParsedFile): readonly string[] {
+  if (!(reader instanceof LogReader) || !reader.skipsText) return [];
+  const { firstMessageLine, headers: [header], lacksHeader } = reader;
+  if (firstMessageLine === 0 || firstMessageLine >= (header?.line ?? Infinity)) return [];
+  const effect = lacksHeader
+    ? `No header remains, so its steps are checked ${ONLY_MESSAGES}.`
+    : `The steps are replayed from ${log.describe(header.line)} on.`;
+  return [
+    `No header of recordLog precedes ${log.describe(firstMessageLine)}, so the oldest part of that log is missing. ` +
+    `${effect} If it was rotated, pass its directory or all its files.`,
+  ];
+}
+
+/** The remarks of the readers. */
+export function describeReading(
+  files: readonly ParsedFile[],
+  checked: ParsedLog,
+  describePlace: DescribePlace,
+): readonly Note[] {
+  const remarks = files.flatMap(({ choice, log, output: { statements }, reader }) => {
+    const describeLine = (line: number): string => describePlace(log.locate(line));
+    return [
+      ...choice.kind === "foreign" && choice.note !== null
+        ? [{ text: choice.note, isOmission: choice.hasRecordedLines, namesFile: true }]
+        : [],
+      ...reader instanceof LogReader ? describeIgnored(reader, describeLine) : [],
+      ...statements.notes(describeLine).map((text, i) => ({ text, isOmission: i === 0 && statements.hasIgnored })),
+    ];
+  });
+  return [...remarks, ...checked.native === null ? describeUnreadable(files, checked) : []];
+}
+
+function describeIgnored(
+  { halfLines, ignoredFields }: LogReader,
+  describeLine: (line: number) => string,
+): readonly Note[] {
+  const notes = [...ignoredFields].map(([name, line]) =>
+    `The unknown field ${previewJson(name)} is ignored, first on ${describeLine(line)}.`
+  );
+  if (halfLines.length > 0) {
+    const where = halfLines.slice(0, MAX_LINES_LISTED).map(describeLine).join(", ");
+    const more = halfLines.length > MAX_LINES_LISTED ? ", …" : "";
+    const count = many(halfLines.length, "unfinished line");
+    notes.push(`Ignored ${count} (${where}${more}): a process was killed, or the file is truncated.`);
+  }
+  return notes.map((text) => ({ text }));
+}
+
+function describeUnreadable(
+  files: readonly ParsedFile[],
+  { describeLine, events, format, isMerged }: ParsedLog,
+): readonly Note[] {
+  const lines = events.filter(isUnreadable).map(({ line }) => line);
+  if (lines.length <= files.reduce((sum, { losses }) => sum + losses.length, 0)) return [];
+  const hasNames = isMerged || files[0].log.isRotated;
+  const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => hasNames ? describeLine(line) : line).join(", ");
+  const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
+  const [width] = files.flatMap(({ reader }) => (reader instanceof ForeignReader ? reader.cutWidth : null) ?? []);
+  const advice = width !== undefined
+    ? ` ${describeCut(width)}`
+    : FORMATS[format].hasWholeCalls
+    ? ` ${LINE_TO_ADD}.`
+    : "";
+  const text = `${
+    many(lines.length, "message")
+  } could be read only in part (${where}), so no hint argues from a missing one.`;
+  return [{ text: text + advice, isOmission: true }];
+}

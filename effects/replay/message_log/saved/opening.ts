@@ -1,0 +1,94 @@
+// Reads the first lines of a file, to learn what it holds and whether it continues another file.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { ForeignReader } from "../foreign/foreign_reader.ts";
+import { isUnreadable } from "../log_event.ts";
+import { isHeaderLine, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
+import { isRecordedStep } from "../native/log_reader.ts";
+import { isEndOfObject } from "./restore_lines.ts";
+import type { SavedLine } from "./saved_line.ts";
+import type { Passes, SavedLog } from "./saved_log.ts";
+
+export interface Opening {
+  /**
+   * - `header`: a native header comes first, at most after a banner.
+   * - `steps`: lines of `recordLog` that may continue an earlier file. A collector's records always may.
+   * - `foreign`: any other messages.
+   * - `damaged`: only lines that look like messages.
+   */
+  readonly kind: "header" | "steps" | "foreign" | "damaged" | "text" | "empty";
+  /** Whether `recordLog` wrote it. */
+  readonly isRecorded: boolean;
+  /** Whether a header of `recordLog` comes first, and its nodes have stored nothing yet. */
+  readonly isFirstStart: boolean;
+  /** The nodes of the first steps of `recordLog`. */
+  readonly nodes: readonly NodeId[];
+  /** The time of the first message in milliseconds, if it has one. */
+  readonly at: number | null;
+}
+
+/** The number of steps that show whose file it is. */
+const OPENING_STEPS = 200;
+
+/** The header of `recordLog` in any layout, and its lines in the strings of an unknown logger. */
+const RECORDED_TRACE = /^\s*"disk": ?"logged"|\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
+
+export function* openingOf(log: SavedLog): Passes<Opening> {
+  const reader = new OpeningReader();
+  yield* log.read((line) => reader.take(line));
+  const { at, isFirstStart, isRecorded, kind, nodes } = reader;
+  return { kind, isRecorded, isFirstStart, nodes: [...nodes], at };
+}
+
+class OpeningReader {
+  kind: Opening["kind"] = "empty";
+  isRecorded = false;
+  isFirstStart = false;
+  at: number | null = null;
+  readonly nodes = new Set<NodeId>();
+  readonly #foreign = new ForeignReader();
+  #beginsWithinLine = false;
+  /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
+  #listsNodes = false;
+  #steps = 0;
+
+  /** Returns whether it needs more lines. */
+  take(line: SavedLine): boolean {
+    const { interruption, source, text } = line;
+    if (this.isRecorded) return this.#takeStep(line);
+    if (text.trim() === "" && interruption?.isCertain !== true) return true;
+    if (this.kind === "empty") [this.#beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
+    const header = text.startsWith("{") && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
+    if (header < 0 && !isRecordedStep(text)) return this.#takeOther(line);
+    const isAtStart = header === 0 && !this.#beginsWithinLine;
+    this.kind = (isAtStart && source === null) || (header < 0 && this.#listsNodes) ? "header" : "steps";
+    this.isRecorded = header >= 0 || !this.#listsNodes;
+    this.isFirstStart = isAtStart && listsOnlyNewNodes(text);
+    return this.isRecorded && this.#takeStep(line);
+  }
+
+  #takeStep({ at, text }: SavedLine): boolean {
+    const [, node, time] = RECORDED_STEP.exec(text) ?? [];
+    if (node !== undefined) this.nodes.add(Number(node));
+    this.at ??= time === undefined ? at : Number(time);
+    return this.nodes.size === 0 || ++this.#steps < OPENING_STEPS;
+  }
+
+  #takeOther(line: SavedLine): boolean {
+    const events = this.#foreign.take(line.text, line);
+    if ((events.length > 0 && this.#foreign.messages > 0) || RECORDED_TRACE.test(line.text)) {
+      [this.kind, this.at] = [this.#listsNodes ? "header" : "foreign", events.at(0)?.at ?? null];
+      return false;
+    }
+    // Any other line that mentions an RPC may be debug output.
+    const isDamaged = events.some((event) => isUnreadable(event) && event.resembles?.length !== 0);
+    if (this.kind !== "damaged") this.kind = isDamaged ? "damaged" : "text";
+    return true;
+  }
+}
+
+/** A header gives a new node as its id, or as a state in term 0. */
+function listsOnlyNewNodes(header: string): boolean {
+  const isNew = (node: number | { readonly term: number }): boolean => typeof node === "number" || node.term === 0;
+  return O.exists(Boolean)(O.tryCatch(() => JSON.parse(header).nodes.every(isNew)));
+}

@@ -1,0 +1,113 @@
+// A log as it was saved, in one file or in several rotated ones, and the passes over its lines.
+//
+// The text is never kept. A reader is a generator that yields a pass whenever it needs a file again, so the same code
+// serves files, downloads and strings.
+import type { TextLinesOptions } from "../../../runtime/input/text_lines.ts";
+import { lastUpTo } from "../../common/binary_search.ts";
+import { LineRestorer } from "./restore_lines.ts";
+import type { SavedLine } from "./saved_line.ts";
+
+/** The lines of a text, in batches. */
+export type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+
+/** Opens a file from its start. Called once per pass. */
+export type OpenLines = (options: TextLinesOptions) => LineBatches;
+
+export interface LogSource {
+  readonly name: string;
+  readonly open: OpenLines;
+  /** The longest line that fits into memory, in characters. The same for all sources. Default: 2^28. */
+  readonly maxLineChars?: number | undefined;
+}
+
+/** A pass over the file with this index. */
+export interface FilePass {
+  readonly file: number;
+  readonly decoding: TextLinesOptions;
+  /** Returns false to end the pass early. */
+  readonly take: (line: string) => boolean;
+}
+
+/** Work that needs passes over files. */
+export type Passes<A> = Generator<FilePass, A>;
+
+/** Runs the passes over `sources`. */
+export async function runPasses<A>(
+  passes: Passes<A>,
+  sources: readonly LogSource[],
+  onBatch: () => void = () => {},
+): Promise<A> {
+  for (let next = passes.next();; next = passes.next()) {
+    if (next.done) return next.value;
+    for await (const lines of sources[next.value.file].open(next.value.decoding)) {
+      if (!lines.every(next.value.take)) break;
+      onBatch();
+    }
+  }
+}
+
+/** Half of V8's limit for a string. */
+export const MAX_SAVED_LINE_CHARS: number = 2 ** 28;
+
+/** @ignore */
+export interface LogPart {
+  /** The position of the file among those that were given. */
+  readonly file: number;
+  readonly name: string;
+  /** Whether its number shows that the file before it is missing. */
+  readonly followsGap?: boolean;
+}
+
+/** @ignore */
+export class SavedLog {
+  /** The names of all parts. */
+  readonly name: string;
+  /** Identifies the log, and orders it among the others. */
+  readonly index: number;
+  /** For each part that a pass has reached, the number of lines before it. */
+  readonly #offsets: number[] = [0];
+  readonly #maxLineChars: number;
+
+  /** `parts` has the oldest first. */
+  constructor(readonly parts: readonly LogPart[], maxLineChars: number = MAX_SAVED_LINE_CHARS) {
+    this.name = parts.map(({ name }) => name).join(", ");
+    this.index = parts[0].file;
+    this.#maxLineChars = maxLineChars;
+  }
+
+  get isRotated(): boolean {
+    return this.parts.length > 1;
+  }
+
+  /** The file of a line, and its number there. */
+  readonly locate = (line: number): { readonly file: string; readonly line: number } => {
+    const at = lastUpTo(this.#offsets.length, (i) => this.#offsets[i], line - 1);
+    return { file: this.parts[at].name, line: line - this.#offsets[at] };
+  };
+
+  /** Such as `node-1.log:12`. */
+  describe(number: number): string {
+    const { file, line } = this.locate(number);
+    return `${file}:${line}`;
+  }
+
+  /**
+   * Passes the lines to `take` until it returns false, and returns the number of the last. With `isStrict`, invalid
+   * text is an error. Other programs' logs may contain any bytes.
+   */
+  *read(take: (line: SavedLine) => boolean, isStrict: boolean = false): Passes<number> {
+    let wantsMore = true;
+    const restorer = new LineRestorer((line) => void (wantsMore &&= take(line)), this.#maxLineChars);
+    const decoding = { fatal: isStrict, longest: this.#maxLineChars, mayBeEmpty: true };
+    for (const [i, { file, followsGap = false }] of this.parts.entries()) {
+      if (!wantsMore) break;
+      this.#offsets[i] = restorer.line;
+      if (i > 0) restorer.continueIn(followsGap ? "the rotated file before it is missing" : ROTATION, followsGap);
+      yield { file, decoding, take: (line) => (restorer.push(line), wantsMore) };
+    }
+    restorer.finish();
+    return restorer.line;
+  }
+}
+
+const ROTATION = "the log was rotated";

@@ -1,0 +1,151 @@
+// Chooses the message logs of a directory, and says why it leaves out each other file that may be one.
+//
+// If the directory has `*.jsonl` logs in the native format, those are its current run. Other files are then read only if
+// they complete that run, because `explain` would refuse an earlier run beside the current one.
+import type { NodeId } from "../../../core/entry.ts";
+import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { describeOtherCompression } from "../../runtime/input/gzip.ts";
+import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
+import { type Opening, openingOf } from "../message_log/saved/opening.ts";
+import { runPasses, SavedLog } from "../message_log/saved/saved_log.ts";
+import { logNamesIn, readFileLines } from "./log_files.ts";
+import type { SkippedFile } from "./read_recordings.ts";
+
+export interface FolderLogs {
+  readonly files: readonly string[];
+  readonly skipped: readonly SkippedFile[];
+}
+
+interface Candidate extends Generation {
+  readonly opening: Opening;
+  /** Why it cannot be read, if it cannot. */
+  readonly obstacle: string | null;
+}
+
+/** The files that were rotated from one, the oldest first. */
+type Rotation = readonly Candidate[];
+
+const EARLIER_RUN = "its nodes begin anew in a later file, so it seems to be from an earlier run";
+const OTHER_LOG = "it is in another format, or from another run. Replay it separately";
+
+const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null };
+
+/** `nativeLogs` are the files `*.jsonl` in `folder` that begin with a header. */
+export async function logsInFolder(folder: string, nativeLogs: readonly string[]): Promise<FolderLogs> {
+  const directory = folder.replace(/[\\/]+$/, "");
+  const native = new Set(nativeLogs);
+  const isOwn = ({ name }: Generation): boolean => !name.includes("/", directory.length + 1);
+  const rotations: Rotation[] = [];
+  for (const group of rotationsIn(await logNamesIn(directory, 1).catch(() => []))) {
+    if (native.size === 0 || group.some(isOwn)) rotations.push(await opened(group));
+  }
+  const isCurrentRun = (one: Candidate): boolean =>
+    native.has(one.name) ||
+    (native.size === 0 && isCurrent(one) && one.name.endsWith(".jsonl") && one.opening.kind === "steps");
+  const logs = rotations.filter((rotation) => rotation.some(hasMessages) || rotation.some(isCurrentRun));
+  const hasRun = native.size > 0 || logs.some((rotation) => rotation.length > 1 && rotation.some(isCurrentRun));
+  const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
+  const files = [...chosen].filter(({ obstacle }) => obstacle === null).map(({ name }) => name);
+  return { files: [...new Set([...nativeLogs, ...files])].sort(), skipped: skippedIn(rotations, new Set(files)) };
+}
+
+/** The message logs in a directory whose `recordings` are read. */
+export async function logsBesideRecordings(
+  folder: string,
+  recordings: readonly string[],
+): Promise<readonly SkippedFile[]> {
+  const read = new Set(recordings);
+  const names = await logNamesIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => []);
+  const candidates = await opened(rotationsIn(names.filter((name) => !read.has(name))).flat());
+  return candidates.filter(hasMessages).map(({ name }) => ({ file: name, reason: OTHER_LOG, mayHoldMessages: true }));
+}
+
+async function opened(files: readonly Generation[]): Promise<Rotation> {
+  const candidates: Candidate[] = [];
+  for (const one of files) {
+    const { name } = one;
+    const obstacle = describeOtherCompression(await readFirstBytes(name, 8));
+    const source = { name, open: () => readFileLines(name, MAX_OPENING_CHARS) };
+    const log = new SavedLog([{ file: 0, name }], MAX_OPENING_CHARS);
+    const opening = obstacle === null ? await runPasses(openingOf(log), [source]) : NOT_OPENED;
+    candidates.push({ ...one, opening, obstacle });
+  }
+  return candidates;
+}
+
+/** Any file may be opened here, such as a large one of JSON data. */
+const MAX_OPENING_CHARS = 2 ** 26;
+
+function isNative({ opening: { kind } }: Candidate): boolean {
+  return kind === "header" || kind === "steps";
+}
+
+function hasMessages(one: Candidate): boolean {
+  return isNative(one) || one.opening.kind === "foreign";
+}
+
+/** The files of the current run: back from the newest of each log, until each node's first start. */
+function currentRunIn(
+  logs: readonly Rotation[],
+  isCurrentRun: (one: Candidate) => boolean,
+  isExclusive: boolean,
+): readonly Candidate[] {
+  const chosen: Candidate[] = [];
+  /** The nodes for which no older file can continue the run backwards. */
+  const finished = new Set<NodeId>();
+  const choose = (files: Rotation): void => {
+    chosen.push(...files);
+    const first = files.find(isNative);
+    if (first?.opening.isFirstStart) { for (const node of first.opening.nodes) finished.add(node); }
+  };
+  const stretches = logs.flatMap((rotation) =>
+    splitAtHeaders(rotation).map((files, age) => ({ files, age, rotation }))
+  );
+  const isKept = ({ files, rotation }: typeof stretches[number]): boolean =>
+    files.some(isCurrentRun) || (!isExclusive && !rotation.some(isCurrentRun));
+  for (const { files } of stretches.filter(isKept)) choose(files);
+  // Only the logs of `recordLog` are joined.
+  if (chosen.some((one) => isCurrentRun(one) && !one.opening.isRecorded)) return chosen;
+  for (const { files } of stretches.filter((one) => !isKept(one)).sort((a, b) => a.age - b.age)) {
+    const nodes = files.flatMap(({ opening }) => opening.nodes);
+    if (nodes.length > 0 && !nodes.some((node) => finished.has(node))) choose(files);
+  }
+  return chosen;
+}
+
+/** Each file with a header, together with the files that continue it. The newest come first. */
+function splitAtHeaders(rotation: Rotation): readonly Rotation[] {
+  const stretches: Candidate[][] = [];
+  for (const one of rotation) {
+    if (stretches.length === 0 || one.opening.kind === "header") stretches.unshift([]);
+    stretches[0].push(one);
+  }
+  return stretches;
+}
+
+function skippedIn(rotations: readonly Rotation[], read: ReadonlySet<string>): readonly SkippedFile[] {
+  const isRead = ({ name }: Candidate): boolean => read.has(name);
+  const patterns = new Set([...read].map(patternOf));
+  // If only some nodes begin anew in a file, they may have lost their disks just when it was rotated.
+  const logs = rotations.filter((rotation) => rotation.some(isRead));
+  const isCreatedAgain = logs.every((rotation) => rotation.some((one) => hasMessages(one) && !isRead(one)));
+  return rotations.flatMap((rotation) =>
+    rotation.filter((one) => !isRead(one)).map((one): SkippedFile => {
+      const { name: file, obstacle, opening: { kind } } = one;
+      const isLikeLog = patterns.has(patternOf(file));
+      if (obstacle !== null) return { file, reason: obstacle, mayHoldMessages: isLikeLog || read.size === 0 };
+      if (kind === "damaged") {
+        return { file, reason: "its messages cannot be read. Replay it alone to see why", mayHoldMessages: true };
+      }
+      if (!hasMessages(one)) {
+        const reason = kind === "empty" ? "it is empty" : "it has no Raft messages";
+        return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead) };
+      }
+      if (!rotation.some(isRead) || !isNative(one)) {
+        return { file, reason: OTHER_LOG, mayHoldMessages: true };
+      }
+      const advice = isCreatedAgain ? "" : ". If they only restarted, concatenate each node's files, the oldest first";
+      return { file, reason: EARLIER_RUN + advice, mayHoldMessages: !isCreatedAgain };
+    })
+  );
+}

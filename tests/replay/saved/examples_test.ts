@@ -1,0 +1,257 @@
+/** The saved forms that the property test does not draw, and what the commands say about each. */
+import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { checkLog, foldLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { rotationsIn } from "../../../effects/replay/message_log/saved/file_names.ts";
+import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { testsThatNeed } from "../../support/permissions.ts";
+import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
+import type { Files } from "../message_log/recorded_runs.ts";
+import { elect } from "../message_log/tinykv_lines.ts";
+import { dockerRecords, gzipped, journalRecord, type Lines, timeAt, utf16, wrapped, writeFiles } from "./forms.ts";
+
+const test = testsThatNeed("read", "write");
+
+function linesOf(files: Files): Record<string, Lines> {
+  return Object.fromEntries([...files].map(([name, text]) => [name, text.trim().split("\n")]));
+}
+
+const CORRECT = linesOf(new Processes().lead(1, "a", "b", "c").files);
+const FAULTY = linesOf(doubleVote((cluster) => cluster.start(3, "n3", emptyNode(3))));
+
+function concatenation(...commands: readonly string[]): Lines {
+  return Object.values(linesOf(new Processes().lead(1, ...commands).files)).flat();
+}
+
+function summaryOf({ incompleteBecause = [], verdict, violations }: LogReport): string {
+  return [verdict, ...new Set(violations.map(({ rule }) => rule).sort()), ...incompleteBecause].join(" ");
+}
+
+function check(log: Parameters<typeof checkLog>[0]): string {
+  return summaryOf(right(checkLog(log)));
+}
+
+async function checkAll(files: Readonly<Record<string, Lines>>): Promise<string> {
+  const logs = await replayLogs(Object.entries(files).map(([name, lines]) => ({ name, open: () => [lines] })));
+  return logs.map(({ report }) => summaryOf(report)).join("; ");
+}
+
+function folderWith(files: Readonly<Record<string, Lines | Uint8Array>>): string {
+  return writeFiles(tempDirectory(), Object.entries(files));
+}
+
+async function replay(...args: readonly string[]): Promise<readonly [code: number, lastLine: string]> {
+  const { code, out } = await run("replay", ...args);
+  return [code, out.split("\n").at(-1) ?? ""];
+}
+
+// ---- Collectors ----
+
+Deno.test("the parts of a long line are joined, also if another stream comes between them", () => {
+  const lines = concatenation("x y".repeat(12_000));
+  const error = JSON.stringify({ log: "a warning\n", stream: "stderr", time: timeAt(0) });
+  assertEquals(check(lines.flatMap((line, i) => dockerRecords(line, i).flatMap((part) => [part, error]))), "passed");
+  assertEquals(check(lines.map((line, i) => line.replace(/.{1,16384}/g, `${timeAt(i)} $&`))), "passed");
+  assertEquals(check(wrapped(lines, 20_000).map((part) => `Jan 01 00:00:00 a deno[7]: ${part}`)), "passed");
+});
+
+Deno.test("a line that its collector has damaged or dropped makes the check incomplete", () => {
+  const lines = concatenation("€".repeat(12_000));
+  assertMatch(check(lines.flatMap((line, i) => dockerRecords(line, i))), /^incomplete At log:\d+.* within a character/);
+  const records = lines.map((line, i) => journalRecord(line.length > 4_096 ? null : line, i, 1));
+  assertMatch(check(records), /^incomplete At log:\d+.* journalctl has left out a line, which --all shows/);
+  const journal = concatenation("a", "b").map((line) => `Jan 01 00:00:00 a deno[7]: ${line}`);
+  const notice = "Jan 01 00:00:00 a systemd-journald[1]: Suppressed 4 messages from raft.service";
+  assertMatch(check(journal.toSpliced(8, 4, notice)), /^incomplete At log:9, journald has suppressed lines/);
+  assertMatch(check(journal.with(8, `${journal[8].slice(0, -9)}>`)), /^incomplete At log:9, a line is truncated/);
+});
+
+Deno.test("a wrapped line whose spaces a console has dropped is not compared with its copies", () => {
+  const lines = wrapped(concatenation("a ".repeat(200)), 81).map((line) => line.trimEnd());
+  assertMatch(check(lines), /^incomplete .*a line is wrapped/);
+});
+
+Deno.test("the lines of another Raft that are wrapped get the width as their cause", () => {
+  const result = checkLog(wrapped(elect(1, 1, [0, 0], [2, 3]), 80));
+  assertStringIncludes(E.isLeft(result) ? result.left.message : summaryOf(result.right), "wrapped at 80 characters");
+});
+
+Deno.test("lines of recordLog in the records of an unknown logger never pass", () => {
+  const result = checkLog(concatenation("a").map((line) => JSON.stringify({ level: 30, msg: line })));
+  assertMatch(E.isLeft(result) ? result.left.message : summaryOf(result.right), /^(?:incomplete )?log:.*recordLog/);
+});
+
+Deno.test("checkLog and foldLog read gzipped bytes, and name any other compression", () => {
+  const lines = concatenation("a");
+  const saved = gzipped(utf16(lines.flatMap((line, i) => dockerRecords(line, i)).join("\r\n")));
+  assertEquals(check(saved), "passed");
+  assertEquals(right(foldLog(saved)).get(2)?.commit, right(foldLog(lines)).get(2)?.commit);
+  const result = checkLog(Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd, 0));
+  assertStringIncludes(E.isLeft(result) ? result.left.message : "", "compressed with zstd");
+});
+
+Deno.test("a report quotes the program's line, with its place in the saved file", async () => {
+  const records = FAULTY.n1.flatMap((line, i) => dockerRecords(line, i));
+  const files = {
+    "n1.log.1": records.slice(0, 2),
+    "n1.log": records.slice(2),
+    "n2.log": FAULTY.n2,
+    "n3.log": FAULTY.n3,
+  };
+  const [{ report }] = await replayLogs(Object.entries(files).map(([name, lines]) => ({ name, open: () => [lines] })));
+  const quoted = report.violations.flatMap((one) => [one, ...one.evidence]).filter(({ file }) => file === "n1.log");
+  assertGreater(quoted.length, 0);
+  for (const { line, text } of quoted) assertEquals(text, FAULTY.n1[line + 1]);
+});
+
+// ---- Rotation ----
+
+Deno.test("rotated names are ordered from the oldest, and other numbered names stay apart", () => {
+  const groups = (...names: string[]) => rotationsIn(names).map((group) => group.map(({ name }) => name).join(" "));
+  assertEquals(groups("a.log", "a.log.1", "a.log.10.gz", "a.log.2.gz"), ["a.log.10.gz a.log.2.gz a.log.1 a.log"]);
+  assertEquals(groups("a.log", "a.log-01-02-2027", "a.log-31-01-2027"), ["a.log-31-01-2027 a.log-01-02-2027 a.log"]);
+  assertEquals(groups("logs/a.log", "archive/a.log.1"), ["archive/a.log.1 logs/a.log"]);
+  assertEquals(groups("n.1.log", "n.1.log.1", "r-20270101.log", "r-20270101.log.1"), [
+    "n.1.log.1 n.1.log",
+    "r-20270101.log.1 r-20270101.log",
+  ]);
+  for (const names of [["n.1.log", "n.2.log"], ["log-10.0.0.1", "log-10.0.0.2"], ["x/a.log.1", "y/a.log"]]) {
+    assertEquals(groups(...names), names);
+  }
+});
+
+Deno.test("a file may be rotated at any byte", async () => {
+  const text = CORRECT.n2.join("\n");
+  for (let at = text.indexOf("\n") + 3; at < text.length; at += 311) {
+    const [older, newer] = [text.slice(0, at), text.slice(at)].map((part) => part.split("\n"));
+    assertEquals(await checkAll({ n1: CORRECT.n1, "n2.1": older, n2: newer, n3: CORRECT.n3 }), "passed", `at ${at}`);
+  }
+});
+
+Deno.test("the lines that copytruncate loses blame nobody", async () => {
+  const { n1, n2, n3 } = CORRECT;
+  const lost = n1.findLastIndex((line) => line.includes("Propose"));
+  assertMatch(
+    await checkAll({ "n1.1": n1.slice(0, lost), n1: n1.slice(lost + 1), n2, n3 }),
+    /^incomplete Lines seem to be lost before n1:1, where the log was rotated/,
+  );
+  const kv = [...elect(1, 1, [0, 0], [2, 3]), ...elect(2, 2, [1, 1], [1, 3])];
+  assertMatch(await checkAll({ "kv.log.1": kv.slice(0, 7), "kv.log": kv.slice(9) }), /^incomplete Lines may be lost/);
+});
+
+Deno.test("without any header, the files of a run still prove a double vote", async () => {
+  const rest = Object.fromEntries(
+    Object.entries(FAULTY).map(([name, lines]) => [name, lines.filter((line) => !line.includes("version"))]),
+  );
+  assertMatch(await checkAll(rest), /^failed two-votes No header of recordLog precedes n1:1/);
+  assertMatch(await checkAll({ ...rest, n3: FAULTY.n3.slice(1) }), /^(?:incomplete|failed) .*No header/);
+  assertMatch(
+    await checkAll({ ...CORRECT, n2: CORRECT.n2.slice(5) }),
+    /^incomplete No header of recordLog precedes n2:1/,
+  );
+});
+
+Deno.test("numbered files of another Raft may be those of its nodes, or of separate runs", async () => {
+  const twoLeaders = [...elect(1, 1, [0, 0], [2]), ...elect(3, 1, [0, 0], [2])];
+  const byNode = [1, 2, 3].map((id) => [`raft.log.${id}`, twoLeaders.filter((line) => line.includes(` To:${id} `))]);
+  assertMatch(await checkAll(Object.fromEntries(byNode)), /^failed .*two-leaders[^;]*$/);
+  const [first, second] = [elect(1, 1, [0, 0], [2, 3]), elect(2, 1, [0, 0], [1, 3])];
+  assertMatch(
+    await checkAll({ "raft.log.1": first, "raft.log": second }),
+    /^passed; incomplete raft.log seems to begin/,
+  );
+  assertEquals(
+    await checkAll({ "raft.log.1": first, "raft.log": ["raftfold: voters 1 2 3", ...second] }),
+    "passed; passed",
+  );
+});
+
+test("every command reads a rotated log of Docker", async () => {
+  const saved = Object.entries(CORRECT).flatMap(([name, lines]) => {
+    const records = lines.flatMap((line, i) => dockerRecords(line, i));
+    return [[`${name}/${name}-json.log.1`, records.slice(0, 9)], [`${name}/${name}-json.log`, records.slice(9)]];
+  });
+  const [clean, docker] = [
+    folderWith({ "n1.log": CORRECT.n1, "n2.log": CORRECT.n2, "n3.log": CORRECT.n3 }),
+    folderWith(Object.fromEntries(saved)),
+  ];
+  for (const args of [["explain"], ["export", "--to", "log"], ["export", "--to", "mermaid"]]) {
+    const [expected, { code, out }] = [await run(...args, clean), await run(...args, docker)];
+    assertEquals([code, out], [0, expected.out], args.join(" "));
+  }
+});
+
+// ---- Files and verdicts ----
+
+const NAMED = { "n1.jsonl": CORRECT.n1, "n2.jsonl": CORRECT.n2, "n3.jsonl": CORRECT.n3 };
+
+test("each file of a directory is checked, or named with the reason", async () => {
+  const harmless = folderWith({ ...NAMED, "stderr.log": [], "cluster.json": ['{"nodes":[1,2,3]}'] });
+  const { code, out } = await run("replay", "--strict", harmless);
+  assertEquals(code, 0);
+  assertMatch(
+    out,
+    /cluster\.json \(it has no Raft messages\)\.\n.*stderr\.log \(it is empty\)\.\nVerdict: passed\. .*$/,
+  );
+  const doubtful: readonly (readonly [string, Lines | Uint8Array, string])[] = [
+    ["n4.jsonl", [], "it is empty"],
+    [
+      "n1.jsonl.1.xz",
+      concatBytes([Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a), new Uint8Array(9)]),
+      "compressed with xz",
+    ],
+    ["n1.jsonl.1", CORRECT.n1, "from an earlier run. If they only restarted, concatenate"],
+    ["other.log", elect(1, 1, [0, 0], [2, 3]), "in another format"],
+  ];
+  for (const [name, content, reason] of doubtful) {
+    const folder = folderWith({ ...NAMED, [name]: content });
+    const [code, last] = await replay("--strict", folder);
+    assertEquals(code, 1, name);
+    assertMatch(last, new RegExp(`^Verdict: incomplete\\. \\S+/${name} was not checked: .*${reason}`));
+    const json = await run("replay", "--json", folder);
+    const { skippedFiles, verdict } = JSON.parse(json.out);
+    assertEquals([json.code, verdict, skippedFiles[0].file], [0, "incomplete", `${folder}/${name}`]);
+  }
+});
+
+test("only --strict fails a host's mistake that breaks no safety rule", async () => {
+  const cluster = new Processes().lead(1, "a");
+  cluster.start(2, "n2", emptyNode(2));
+  const { n1, n2, n3 } = linesOf(cluster.give(2, { type: "Tick", random: 0.5 }).files);
+  const folder = folderWith({ "n1.jsonl": n1, "n2.jsonl": n2, "n3.jsonl": n3 });
+  assertMatch((await replay(folder)).join(" "), /^0 Verdict: passed\. .* With --strict it would fail, .*host-rule-10/);
+  assertMatch((await replay("--strict", folder)).join(" "), /^1 Verdict: failed: the host breaks its contract/);
+  const faulty = folderWith({ "all.jsonl": Object.values(FAULTY).flat() });
+  assertMatch((await replay(faulty)).join(" "), /^1 Verdict: failed: the run breaks two-votes/);
+});
+
+test("the verdict on recordings says that no safety rule was checked, and its advice works", async () => {
+  const [recordings, log] = [tempDirectory(), `${tempDirectory()}/log.jsonl`];
+  await run("export", folderWith(NAMED), "--out", recordings);
+  const [code, last] = await replay("--strict", "--unfinished", recordings);
+  assertEquals(code, 0);
+  assertMatch(last, /^Verdict: passed\. .*no safety rule was checked\. .*export --to log/);
+  await run("export", recordings, "--to", "log", "--out", log);
+  assertMatch((await replay(log)).join(" "), /^0 Verdict: passed\. No safety rule is broken/);
+});
+
+// ---- Limits ----
+
+Deno.test("a line beyond the limit is refused, and never checked in part", async () => {
+  const lines = concatenation("x".repeat(3_000_000));
+  const outcomeOf = (lines: Lines) =>
+    replayLogs([{ name: "log", open: () => [lines], maxLineChars: 2_000_000 }])
+      .then(([{ report }]) => summaryOf(report), (error) => error.message);
+  assertMatch(await outcomeOf(lines), /^log:\d+: a line has more than 2 million characters/);
+  const kv = [...elect(1, 1, [0, 0], [2, 3]), "x".repeat(3_000_000)];
+  assertMatch(await outcomeOf(kv), /^incomplete At log:\d+, a line has more than 2 million characters/);
+});
+
+Deno.test("an impossible length of an omitted payload is refused", () => {
+  const result = checkLog(['{"nodes":[1]}', '{"type":"Propose","entries":[{"data":{"length":1000000000000}}]}']);
+  assertMatch(E.isLeft(result) ? result.left.message : "", /^log:2: .*length/);
+});

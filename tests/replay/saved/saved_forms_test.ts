@@ -1,0 +1,200 @@
+/**
+ * A log gets the verdict of the clean one in any combination of saved forms, or is called incomplete with the file and
+ * the cause. No correct run fails.
+ */
+import { assert, assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
+import { groupBy } from "../../../effects/runtime/group_by.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { longTest } from "../../support/long.ts";
+import { times } from "../../support/times.ts";
+import { PRINTERS, runOf } from "../foreign/printed_runs.ts";
+import { filePerNode, MISTAKES, recordRun } from "../message_log/recorded_runs.ts";
+import {
+  ARRAYS,
+  COLLECTORS,
+  ENCODINGS,
+  gzipped,
+  type Lines,
+  oneOf,
+  type Random,
+  ROTATIONS,
+  wrapped,
+  writeFiles,
+} from "./forms.ts";
+
+/** The lines of each node, or of all nodes under the id 0. */
+type Logs = ReadonlyMap<number, Lines>;
+
+const LOSSES = ["the oldest file", "a later file", "lines at a rotation", "the contents of a log", "wrapping"] as const;
+
+interface Saved {
+  /** The same lines in plain files. */
+  readonly clean: ReadonlyMap<string, Lines>;
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  readonly forms: readonly string[];
+  readonly loss: typeof LOSSES[number] | null;
+  /** Whether a file begins with the header of a restart. Its name does not prove that it continues the one before. */
+  readonly beginsWithRestart: boolean;
+}
+
+function randomFrom(seed: number): Random {
+  const { next } = seededRandom(seed);
+  return (limit) => Math.floor(next() * limit);
+}
+
+/** Mixes the lists, and keeps the order of each. */
+function interleaved(lists: readonly (readonly Lines[])[], random: Random): Lines {
+  const open = lists.map((list) => list.toReversed());
+  const mixed: string[] = [];
+  for (let some = open; (some = some.filter(({ length }) => length > 0)).length > 0;) {
+    mixed.push(...oneOf(some, random).pop()!);
+  }
+  return mixed;
+}
+
+function save(logs: Logs, extension: string, random: Random): Saved {
+  const forms = new Set<string>();
+  const choose = <A>(table: Readonly<Record<string, A>>, oneIn: number): A | undefined => {
+    const name = oneOf(Object.keys(table), random);
+    if (random(oneIn) > 0) return undefined;
+    forms.add(name);
+    return table[name];
+  };
+  const loss = random(3) === 0 ? oneOf(LOSSES, random) : null;
+  const collector = choose(COLLECTORS, 2);
+  const paint = choose({ colors: (line: string) => `\x1b[32m${line}\x1b[0m` }, 6) ?? String;
+  const collected = [...logs].map(([node, lines]) =>
+    lines.map((line, i) => collector?.collect(paint(line), i, node) ?? [paint(line)])
+  );
+  const isOneFile = logs.size > 1 && collector?.namesSource === true && choose({ "one file": true }, 2) === true;
+  const names = isOneFile ? [`all${extension}`] : [...logs.keys()].map((node) => `node-${node}${extension}`);
+  const texts = isOneFile ? [interleaved(collected, random)] : collected.map((lines) => lines.flat());
+  const rotate = choose(ROTATIONS, loss === null || loss === "wrapping" ? 2 : 1);
+  const toArray = loss === "wrapping" ? undefined : choose(ARRAYS, 6);
+  const victim = random(texts.length);
+  const files = new Map<string, Uint8Array>();
+  let beginsWithRestart = false;
+  texts.forEach((whole, i) => {
+    const lines = loss === "wrapping" ? wrapped(whole, oneOf([80, 120], random)) : whole;
+    const cuts = Array.from({ length: rotate === undefined ? 0 : 1 + random(3) }, () => random(lines.length + 1));
+    const parts = [0, ...cuts.sort((a, b) => a - b)].map((start, at) => lines.slice(start, cuts[at]));
+    const own = i === victim ? loss : null;
+    const lost = own === "the oldest file" ? 0 : 1 + random(Math.max(1, parts.length - 2));
+    parts.forEach((part, at) => {
+      const age = parts.length - 1 - at;
+      if (at === lost && age > 0 && (own === "the oldest file" || own === "a later file")) return;
+      const dropped = own === "the contents of a log"
+        ? Infinity
+        : own === "lines at a rotation" && at === lost
+        ? 1 + random(4)
+        : 0;
+      const kept = part.slice(dropped);
+      beginsWithRestart ||= kept[0] !== lines[0] || cuts[at - 1] > 0
+        ? /^(?:.\[32m)?\{"version"/.test(kept[0] ?? "")
+        : false;
+      const shown = kept.length === 0 ? kept : toArray?.(kept) ?? kept;
+      const bytes = (choose(ENCODINGS, 2) ?? ENCODINGS["UTF-8"])(shown, random(shown.length + 1));
+      const isCompressed = age > 0 && choose({ gzip: true }, 3);
+      const name = age === 0 ? names[i] : rotate!(names[i], age);
+      files.set(isCompressed ? `${name}.gz` : name, isCompressed ? gzipped(bytes) : bytes);
+    });
+  });
+  const cleanTexts = isOneFile ? [[...logs.values()].flat()] : [...logs.values()];
+  const clean = new Map(names.map((name, i) => [name, cleanTexts[i]]));
+  return { clean, files, forms: [...forms], loss, beginsWithRestart };
+}
+
+interface Result {
+  readonly verdict: "passed" | "failed" | "incomplete" | "refused";
+  /** The broken rules, and the hints about the host. */
+  readonly findings: readonly string[];
+  readonly reasons: readonly string[];
+}
+
+async function replay(files: Iterable<readonly [string, Uint8Array | Lines]>): Promise<Result & { folder: string }> {
+  const folder = writeFiles(tempDirectory(), files);
+  const { code, out } = await run("replay", "--json", folder);
+  const { error, hints = [], incompleteBecause = [], verdict, violations = [] } = JSON.parse(out);
+  if (error !== undefined) return { folder, verdict: "refused", findings: [], reasons: [error.message] };
+  assertEquals(code, verdict === "failed" ? 1 : 0);
+  const names = [...violations, ...hints].map(({ kind, rule }) => rule ?? kind);
+  const findings = [...new Set(names.filter((name, i) => i < violations.length || name.startsWith("host-rule")))];
+  return { folder, verdict, findings: findings.sort(), reasons: incompleteBecause };
+}
+
+/** Returns null if the saved form has changed nothing, and otherwise why the check is incomplete. */
+async function compare(saved: Saved, isCorrect: boolean, label: string): Promise<string | null> {
+  const [clean, result] = [await replay(saved.clean), await replay(saved.files)];
+  const context = `${label}: ${[...saved.forms, saved.loss ?? "no loss"].join(", ")}: ${JSON.stringify(result)}`;
+  // The simulated hosts skip ticks, for which even the clean log of a correct run may get a hint.
+  const added = result.findings.filter((one) => !clean.findings.includes(one));
+  assert(!isCorrect || (result.verdict !== "failed" && added.length === 0), context);
+  if (result.verdict === clean.verdict && result.findings.join() === clean.findings.join()) return null;
+  const namesFile = result.reasons.some((reason) => reason.includes(result.folder));
+  assert(
+    result.verdict !== "passed" && (namesFile || result.verdict === clean.verdict),
+    `${context}, not ${JSON.stringify(clean)}`,
+  );
+  return result.reasons.join(" ");
+}
+
+const SEEDS = Array.from({ length: times(600, 30) }, (_, i) => i + 1);
+
+longTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
+  const counts = { runs: 0, weakened: 0, ambiguous: 0 };
+  for (const seed of SEEDS) {
+    const random = randomFrom(seed);
+    const mistake = seed % 2 === 0 ? undefined : oneOf(Object.values(MISTAKES), random);
+    const recorded = recordRun(1 + random(400), mistake);
+    const byNode = [...filePerNode(recorded)].map(([name, text]) =>
+      [Number(name.slice(5)), text.trim().split("\n")] as const
+    );
+    const logs = new Map(random(4) === 0 ? [[0, recorded.shared]] : byNode);
+    const saved = save(logs, oneOf([".jsonl", ".log"], random), random);
+    counts.runs++;
+    const reasons = await compare(saved, mistake === undefined, `seed ${seed}`);
+    if (reasons === null) continue;
+    const isAmbiguous = saved.beginsWithRestart || reasons.includes("Otherwise the host would get the hint");
+    assert(saved.loss !== null || isAmbiguous, `seed ${seed}: ${saved.forms} has changed the verdict: ${reasons}`);
+    counts[saved.loss === null ? "ambiguous" : "weakened"]++;
+  }
+  assertGreater(counts.weakened, 0, "some forms must lose lines");
+  assertLessOrEqual(counts.ambiguous, counts.runs / 50, "a rotation must rarely look like something else");
+});
+
+/** A node sends a copy of the leader's last message. */
+function withSecondLeader({ native, steps }: Awaited<ReturnType<typeof runOf>>): Awaited<ReturnType<typeof runOf>> {
+  const at = steps.findLastIndex(({ message }) => message.type === "Append");
+  const { message } = steps[at];
+  assert(message.type === "Append", message.type);
+  const copy = { ...steps[at], message: { ...message, from: 6 - message.from - message.to } };
+  return { native, steps: steps.toSpliced(at + 1, 0, copy) };
+}
+
+const FOREIGN = [
+  "TinyKV's %+v",
+  "etcd's JSON",
+  "protobuf text",
+  "calls in JSON",
+  "calls in %+v",
+  "Maelstrom's messages",
+];
+
+longTest("another Raft's log keeps its verdict, or is called incomplete", async () => {
+  const counts = { runs: 0, weakened: 0 };
+  for (const seed of SEEDS) {
+    const random = randomFrom(seed);
+    const [correct, format] = [await runOf(random(40)), oneOf(FOREIGN, random)];
+    const printed = seed % 2 === 0 ? correct : withSecondLeader(correct);
+    const isPerNode = random(3) === 0 && !format.startsWith("Maelstrom");
+    const byNode = groupBy(printed.steps, ({ after }) => isPerNode ? after.id : 0);
+    const logs = new Map([...byNode].map(([node, steps]) => [node, PRINTERS[format].print({ ...printed, steps })]));
+    const saved = save(logs, ".log", random);
+    const isWeakened = await compare(saved, printed === correct, `seed ${seed}, ${format}`) !== null;
+    counts.runs += Number(saved.loss === null);
+    counts.weakened += Number(isWeakened && saved.loss === null);
+  }
+  assertLessOrEqual(counts.weakened, counts.runs / 10, "a form that loses no line must rarely weaken the check");
+});
