@@ -109,7 +109,9 @@ export async function translateLogs(
     }
     if (listed.length === 0) throw noMessagesError(file);
     const placeOf = (line: number): OrderedPlace => {
-      const place = story.isJoined ? story.locate(line) : { file, line };
+      const place = story.isJoined || (story.isRenumbered && report.format === "raftfold")
+        ? story.locate(line)
+        : { file, line };
       return { file: place.file, at: place.line, unit: "line" };
     };
     const sequenced = !story.isJoined || firstTime === null;

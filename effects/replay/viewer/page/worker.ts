@@ -31,7 +31,7 @@ const timelines: Timeline[] = [];
 let live = false;
 let report: LogReport | undefined;
 /** Whether the report is about the joined logs of several processes. */
-let isJoined = false;
+let isRenumbered = false;
 /** Set for another implementation's log. */
 let foreign: ForeignLog | null = null;
 
@@ -133,7 +133,7 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   try {
     const sources = await sourcesOf(served.sources, read, share, localFiles);
     report = sources[0]?.report;
-    isJoined = sources[0]?.story?.isJoined ?? false;
+    isRenumbered = sources[0]?.story?.isRenumbered ?? false;
     const log = foreignLogOf(sources);
     foreign = null;
     if (log !== null) {
@@ -258,7 +258,7 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
       ? linkSafetyReport(
         report,
         foreign?.timeline.stepAt ??
-          ((file, line) => isJoined ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line)),
+          ((file, line) => isRenumbered ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line)),
       )
       : null,
     ...isWhole && branch === 0 && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS,
