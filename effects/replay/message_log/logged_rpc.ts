@@ -53,6 +53,8 @@ export interface LoggedRpc {
   readonly noEntries?: "printed" | "omitted" | undefined;
   /** Whether the request is an append without a previous entry. It is read as starting at the first index. */
   readonly omitsPrev?: boolean;
+  /** Whether the request gives index 0 as its previous or last entry, without a term. That may be a real entry. */
+  readonly omitsTerm?: boolean;
   /** Whether the request is for a vote, and gives -1 or null as the term of an empty log. */
   readonly hasNegativeTerm?: boolean;
   /** For each entry: "change" if its words suggest a membership change, or else its numeric type. Absent if none has either. */

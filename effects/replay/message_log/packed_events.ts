@@ -153,7 +153,7 @@ export class EventPacker {
     this.#answerIndex.set(this.#length, response?.index?.value ?? 0);
     kind?.push("rpc", response?.verdict, response?.answers, response?.index?.isMatch, response?.mayVoteIn);
     kind?.push(rpc.form, rpc.stage, rpc.isSequential, rpc.lacksResponse, rpc.isChunk, rpc.noEntries, rpc.omitsPrev);
-    kind?.push(rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
+    kind?.push(rpc.omitsTerm, rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
     return kind;
   }
 

@@ -93,6 +93,7 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
     const id = lookUp(envelopes, NAMES.replyTo);
     return { form: formOf(structs) ?? "loose", from, to, request: null, response, id, stage };
   }
+  if (isNull(pick(fields, NAMES.term)?.[0])) throw MALFORMED;
   const content = requestOf(request, { from, to, term: natural(fields, NAMES.term, termOffset) }, prefix, termOffset);
   const slot = envelopes.map((one) => pick(one, NAMES.response)).find((values) => values !== undefined);
   const following = structs.find(({ start }) => start > request.start)?.fields;
@@ -124,6 +125,7 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
     isIncomplete: content.isIncomplete,
     noEntries: content.noEntries,
     omitsPrev: content.omitsPrev,
+    omitsTerm: content.omitsTerm,
     hasNegativeTerm: content.hasNegativeTerm,
     entryKinds: content.entryKinds,
     gap: content.gap,
@@ -370,7 +372,10 @@ const decodedId = cached((base64) => {
 
 type Content =
   & { readonly request: RpcRequest }
-  & Pick<LoggedRpc, "entryKinds" | "gap" | "hasNegativeTerm" | "isChunk" | "isIncomplete" | "noEntries" | "omitsPrev">;
+  & Pick<
+    LoggedRpc,
+    "entryKinds" | "gap" | "hasNegativeTerm" | "isChunk" | "isIncomplete" | "noEntries" | "omitsPrev" | "omitsTerm"
+  >;
 
 function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: string, termOffset: number): Content {
   const position = (indexNames: Names, termNames: Names): EntryId => {
@@ -379,12 +384,20 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
     return { index, term: index < 0 ? 0 : natural(fields, termNames, termOffset) };
   };
   const last = (): EntryId => position(NAMES.lastIndex, NAMES.lastTerm);
+  // Only the whole log shows whether index 0 without a term is an empty log.
+  const omitsTerm = (indexNames: Names, termNames: Names): boolean =>
+    isNull(pick(fields, termNames)?.[0]) && lookUp([fields], indexNames) === "0";
+  // A log with a placeholder may count it, and give no term for it.
+  const hidesTerm = (indexNames: Names, termNames: Names, maxIndex: number): boolean =>
+    isNull(pick(fields, termNames)?.[0]) && signed(fields, indexNames) > maxIndex;
   if (kind === "vote") {
     const isPreVote = saysPreVote(envelopes, prefix) ||
       (isHashicorp(fields) && !fields.has("candidate") && !fields.has("leadershiptransfer"));
     return {
       request: { type: isPreVote ? "RequestPreVote" : "RequestVote", ...header, last: last(), transfer: false },
-      ...pick(fields, NAMES.lastIndex) === undefined && { gap: "noLastEntry" },
+      ...(pick(fields, NAMES.lastIndex) === undefined || hidesTerm(NAMES.lastIndex, NAMES.lastTerm, 1)) &&
+        { gap: "noLastEntry" },
+      omitsTerm: omitsTerm(NAMES.lastIndex, NAMES.lastTerm),
       ...signed(fields, NAMES.lastTerm) < 0 && { hasNegativeTerm: true },
     };
   }
@@ -400,6 +413,7 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
   const heartbeat = { request: { type: "Heartbeat", from, to, term, commit, read: O.none } } as const;
   if (kind === "heartbeat") return heartbeat;
   const hasPrev = pick(fields, NAMES.prevIndex) !== undefined;
+  if (hidesTerm(NAMES.prevIndex, NAMES.prevTerm, 1)) throw MALFORMED;
   const omitsPrev = !hasPrev && pick(fields, NAMES.lastIndex) === undefined;
   // Without a position, only the commit index shows whether "none" is -1 or 0.
   const start = { index: Math.min(commit, 0), term: 0 };
@@ -416,6 +430,7 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
     noEntries: listed === undefined ? "omitted" : listed.length === 0 ? "printed" : undefined,
     gap,
     omitsPrev,
+    omitsTerm: omitsTerm(NAMES.prevIndex, NAMES.prevTerm),
     entryKinds,
   };
 }
@@ -453,7 +468,8 @@ function entriesOf(
     const { size } = new Set(indexes);
     const isRepeated = indexes[0] === first && size < indexes.length && (size > 1 || first > 1);
     const misplaced = isRepeated ? "repeatedEntries" : "misplacedEntries";
-    return { prev, entries, gap: isInPlace ? "noEntryTerms" : misplaced };
+    const hasPlaceholder = structs.some((entry) => /^-\d/.test(lookUp([entry], NAMES.entryTerm) ?? ""));
+    return { prev, entries, gap: hasPlaceholder ? "negativeEntryTerm" : isInPlace ? "noEntryTerms" : misplaced };
   }
   const entries = structs.map((entry, i) => {
     const isConfChange = hasEntryTypes && /^5$|Configuration/.test(textField(entry, "type") ?? "");

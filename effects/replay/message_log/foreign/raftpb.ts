@@ -108,7 +108,14 @@ export function translateMessage(
 }
 
 function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
-  const number = (name: string): number => integerField(checked(fields, name), name);
+  const number = (name: string): number => {
+    // A printer may write null for a field that is not set. That means 0 only for the commit index and an empty log.
+    const isNull = (field: string): boolean => fields.get(field)?.length === 0;
+    const mayBeZero = name === "commit" ||
+      (name !== "term" && isNull("index") && isNull("logterm") && type !== "AppendResponse");
+    if (isNull(name) && !mayBeZero) throw MALFORMED;
+    return integerField(checked(fields, name), name);
+  };
   const term = number("term");
   const hasVerdict = type === "AppendResponse" || type.endsWith("VoteResponse");
   const reject = textField(hasVerdict ? checked(fields, "reject") : fields, "reject") ?? "false";

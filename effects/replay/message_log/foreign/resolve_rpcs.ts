@@ -52,22 +52,24 @@ export function messagesIn({ request, response }: LoggedRpc): number {
 
 /** `runs` has the events of each test, one file after the other. `isDriven` marks the complete logs of `fuzz`. */
 export function resolveRpcs(
-  runs: readonly Events[],
+  logged: readonly Events[],
   stated: StatedBase = {},
   isGo = false,
   isDriven: readonly boolean[] = [],
 ): ResolvedRpcs {
-  const all = rpcsIn(runs);
-  if (all.length === 0) {
+  const written = rpcsIn(logged);
+  if (written.length === 0) {
     return {
-      runs,
+      runs: logged,
       base: inferIndexBase([], {}),
       hasInexactTerms: false,
       gap: null,
       ignored: { messages: 0, lines: 0 },
     };
   }
-  const kinds = kindsOf(all);
+  const writtenKinds = kindsOf(written);
+  const runs = writtenKinds.some(({ omitsTerm }) => omitsTerm) ? withoutUnknownTerms(logged, stated) : logged;
+  const [all, kinds] = runs === logged ? [written, writtenKinds] : [rpcsIn(runs), kindsOf(rpcsIn(runs))];
   const withoutDebugLines = messageFilter(kinds);
   const showsPrev = kinds.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
   const hasOmissions = kinds.some(({ gap, omitsPrev }) => omitsPrev || gap === "noLastEntry");
@@ -110,12 +112,36 @@ function kindsOf(rpcs: Rpcs): readonly LoggedRpc[] {
   const isAlike = (a: LoggedRpc, b: LoggedRpc): boolean =>
     a.from === b.from && a.form === b.form && a.stage === b.stage && a.request?.type === b.request?.type &&
     (a.request?.term === 0) === (b.request?.term === 0) && (a.response === null) === (b.response === null) &&
-    a.noEntries === b.noEntries && a.omitsPrev === b.omitsPrev && a.gap === b.gap;
+    a.noEntries === b.noEntries && a.omitsPrev === b.omitsPrev && a.omitsTerm === b.omitsTerm && a.gap === b.gap;
   const byReceiver = new Map<NodeId, LoggedRpc[]>();
   for (const rpc of rpcs) {
     if (!byReceiver.get(rpc.to)?.some((one) => isAlike(one, rpc))) pushTo(byReceiver, rpc.to, rpc);
   }
   return [...byReceiver.values()].flat();
+}
+
+/**
+ * Index 0 without a term is an empty log, because JSON omits the undefined term of an entry that does not exist. But it
+ * is an entry with an unknown term if the log counts from 0, or if the term has a name that is not recognized.
+ */
+function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: StatedBase): readonly Events[] {
+  const rpcs = rpcsIn(runs);
+  const hasUnreadable = runs.some((events) => events.some(isUnreadable));
+  const isUnknownIn = (positionOf: (request: RpcRequest | null) => EntryId | null): boolean => {
+    const positions = rpcs.map(({ request }) => positionOf(request)).filter((one) => one !== null);
+    return positions.some(({ index }) => index < 0) ||
+      ((hasUnreadable || firstIndex === 0) && positions.every(({ term }) => term === 0));
+  };
+  const hidesPrev = isUnknownIn((request) => request?.type === "Append" ? request.prev : null);
+  const hidesLast = isUnknownIn((request) => request !== null && "last" in request ? request.last : null);
+  return runs.map((events) =>
+    events.map((event) => {
+      const rpc = rpcOf(event);
+      if (!rpc?.omitsTerm) return event;
+      if (rpc.request?.type === "Append") return hidesPrev ? unreadable(event.line) : event;
+      return hidesLast ? { ...event, happened: { rpc: { ...rpc, gap: "noLastEntry" } } } : event;
+    })
+  );
 }
 
 /**
