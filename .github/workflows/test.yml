@@ -49,6 +49,8 @@ jobs:
         with:
           deno-version: 2.9.6
       - run: deno task test:std
+        env:
+          RAFTFOLD_TIERS: quick,landing
 
   # A change to the internals in docs/maintainers/runtime-internals.md must be noticed before users meet it.
   latest-runtimes:

@@ -1,11 +1,11 @@
 // The comparison needs Go, so this tests only its handling of processes, with raftfold's nodes.
 import { assertEquals, assertGreater, assertNotEquals, assertRejects } from "@std/assert";
 import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { Cluster, NodeFailure } from "./cluster.ts";
 import { RAFTFOLD } from "./systems.ts";
 
-longTest("a cluster of bench:peers replaces a paused leader, and leaves no process or file behind", async () => {
+releaseTest("a cluster of bench:peers replaces a paused leader, and leaves no process or file behind", async () => {
   const directory = tempDirectory();
   const cluster = new Cluster(RAFTFOLD, directory);
   try {

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import project from "../../deno.json" with { type: "json" };
 import importMap from "../../import_map.json" with { type: "json" };
 import { NodeProcess } from "../../effects/testing/processes/node_process.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 import { inFolder } from "../support/directory.ts";
 
@@ -17,7 +17,7 @@ const NEEDED = [
   ...["fengari", "readline-sync", "sprintf-js", "tmp"],
 ];
 
-longTest(
+releaseTest(
   "in a fresh clone, a node starts beside another command, with only its own dependencies",
   () =>
     inFolder(async (clone) => {
@@ -62,7 +62,7 @@ longTest(
     }),
 );
 
-longTest("deno bundle builds the command without further flags", () =>
+releaseTest("deno bundle builds the command without further flags", () =>
   inFolder(async (folder) => {
     const run = (...args: string[]) => runDeno(args, { cwd: fileURLToPath(ROOT) });
     const bundled = await run("bundle", "-o", `${folder}/raftfold.js`, "effects/cli.ts");

@@ -1,4 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { landingTest } from "../support/tiers.ts";
 import project from "../../deno.json" with { type: "json" };
 import { main } from "../../effects/cli.ts";
 import { testsThatNeed } from "../support/permissions.ts";
@@ -35,7 +36,7 @@ Deno.test("a missing or unknown command exits with 2", async () => {
   assertEquals(await run("bakcup"), [2, "", "error: unknown command 'bakcup'\n(Did you mean backup?)"]);
 });
 
-Deno.test("view --json prints nothing to stdout when it fails to start", async () => {
+landingTest("view --json prints nothing to stdout when it fails to start", async () => {
   const [code, out, err] = await run("view", "nowhere.jsonl", "--json");
   assertEquals([code, out], [2, ""]);
   assertStringIncludes(err, "nowhere.jsonl");

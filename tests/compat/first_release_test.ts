@@ -30,23 +30,23 @@ import {
 } from "../../mod.ts";
 import { bytes } from "../support/bytes.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { withStored } from "./archive.ts";
 
 const TIMEOUTS = { electionMs: 1000, heartbeatMs: 100, requestTimeoutMs: 30_000 };
 
-longTest("a killed SQLite cluster restarts with all its data", () => verifyFixture("sqlite-killed"));
-longTest(
+landingTest("a killed SQLite cluster restarts with all its data", () => verifyFixture("sqlite-killed"));
+landingTest(
   "a cleanly stopped in-memory cluster restarts with all its data",
   () => verifyFixture("memory-clean"),
 );
-longTest("a cleanly stopped SQLite cluster restarts with all its data", () => verifyFixture("sqlite-clean"));
-longTest(
+landingTest("a cleanly stopped SQLite cluster restarts with all its data", () => verifyFixture("sqlite-clean"));
+landingTest(
   "a killed in-memory cluster restarts with all its data",
   () => verifyFixture("memory-killed"),
 );
 
-longTest(
+landingTest(
   "a backup restores completely into a new cluster",
   () =>
     withStored<StoredCluster>("40bf463/backup.tar.gz", async (folder, expected) => {
@@ -62,7 +62,7 @@ longTest(
 );
 
 for (const name of ["recordings-memory-full", "recordings-sqlite-hash"]) {
-  longTest(
+  landingTest(
     `${name} replay and are explained, in both forms`,
     () =>
       withStored<{ readonly total: Record<string, unknown> }>(`40bf463/${name}.tar.gz`, async (folder, { total }) => {
@@ -85,7 +85,7 @@ const SUMMARY = [
   ...["snapshotsMade", "snapshotsSent", "snapshotsInstalled"],
 ];
 
-longTest(
+landingTest(
   "a program that embeds nodes restarts with all its data",
   () =>
     withStored<StoredLibrary>("40bf463/library.tar.gz", async (folder, { keyed, nodes: before, state }) => {

@@ -7,6 +7,7 @@ import { Journal } from "../../effects/runtime/diagnosis/journal.ts";
 import { memoryDisk, type NodeSettings, SimulatedClock } from "../../mod.ts";
 import { left, right } from "../support/either.ts";
 import { withCluster } from "../runtime/node/cluster.ts";
+import { landingTest } from "../support/tiers.ts";
 
 Deno.test("mostWaiting and mostCommandBytes set the limits, unless the new names are given too", () => {
   const limits = (settings: object) => {
@@ -41,14 +42,17 @@ Deno.test("goesOn records a condition in a journal", () => {
   assertEquals(journal.observations().map(({ type }) => type), ["NoLeader"]);
 });
 
-Deno.test("sessions.most limits the keys, and handOver: false keeps a leader from transferring", () =>
-  withCluster(3, { sessions: { entries: 1_000, sessions: 10, most: 1 } }, async (cluster) => {
-    const [leader, follower] = [await cluster.leader(), await cluster.follower()];
-    await cluster.clock.advance(1_000);
-    right(await cluster.waitFor(leader.propose(1, { idempotencyKey: "a" })));
-    const error = left(await cluster.waitFor(leader.propose(1, { idempotencyKey: "b" })));
-    assertEquals(error.type === "Rejected" && error.reason, "TooManyKeys");
-    const { term } = follower.status();
-    await cluster.waitFor(leader.close({ handOver: false }));
-    assertEquals(follower.status().term, term);
-  }));
+landingTest(
+  "sessions.most limits the keys, and handOver: false keeps a leader from transferring",
+  () =>
+    withCluster(3, { sessions: { entries: 1_000, sessions: 10, most: 1 } }, async (cluster) => {
+      const [leader, follower] = [await cluster.leader(), await cluster.follower()];
+      await cluster.clock.advance(1_000);
+      right(await cluster.waitFor(leader.propose(1, { idempotencyKey: "a" })));
+      const error = left(await cluster.waitFor(leader.propose(1, { idempotencyKey: "b" })));
+      assertEquals(error.type === "Rejected" && error.reason, "TooManyKeys");
+      const { term } = follower.status();
+      await cluster.waitFor(leader.close({ handOver: false }));
+      assertEquals(follower.status().term, term);
+    }),
+);

@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { replicate, runOnLeader, startNode } from "../../effects/mod.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { Counter } from "../runtime/node/counter.ts";
 import { simulatedWorld } from "../runtime/replicate/world.ts";
 import { tempDirectory } from "../support/directory.ts";
@@ -22,7 +22,7 @@ const OWN_MEMBERS = [
   { logger: { info() {} }, random: { next: 1 }, sessions: { ada: {} }, compaction: ["daily"] },
 ];
 
-Deno.test("an inherited field of another type than its option is the program's own", async () => {
+landingTest("an inherited field of another type than its option is the program's own", async () => {
   for (const members of OWN_MEMBERS) {
     const { options, run } = simulatedWorld(3);
     const alone = (id: number) => ({ ...options(id), cluster: { [id]: `n${id}:1` } });
@@ -86,7 +86,7 @@ const PROGRAM = `
   console.log(JSON.stringify({ sums, unused: unused.map((path) => path.slice(-9)), isSameJob }));
 `;
 
-longTest(
+releaseTest(
   "with an inherited id, a program uses the directory that holds its log, and of two that of 0.6.0",
   async () => {
     const config = fileURLToPath(new URL("../../deno.json", import.meta.url));

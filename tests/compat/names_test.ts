@@ -7,8 +7,8 @@ import { RespClient } from "../../effects/testing/processes/resp_client.ts";
 import { systemClock } from "../../mod.ts";
 import npmPackage from "../../package.json" with { type: "json" };
 import { right } from "../support/either.ts";
-import { leaderOf, withNodes } from "../cli/cluster/world.ts";
-import { longTest } from "../support/long.ts";
+import { inWorld, leaderOf } from "../cli/cluster/world.ts";
+import { landingTest } from "../support/tiers.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { firstExports, names } from "./released_names.ts";
 
@@ -20,7 +20,7 @@ interface Project {
   readonly tasks: Record<string, unknown>;
 }
 
-longTest("the exported values", async () => {
+landingTest("the exported values", async () => {
   const found: string[] = [];
   for (const [entry, file] of Object.entries((await project()).exports)) {
     for (const [name, value] of Object.entries(await import(new URL(file, ROOT).href))) {
@@ -52,36 +52,39 @@ test("the options of every command", async () => {
 
 test("the tasks", async () => await assertNoneMissing("tasks", Object.keys((await project()).tasks)));
 
-Deno.test(withNodes("the HTTP routes, the metrics and the Redis commands", async (world) => {
-  const server = await leaderOf([await world.start({ id: "1", cluster: world.cluster(1), store: "memory" })]);
-  const [resp, http] = [server.resp, server.http].map(O.getOrElse(() => "nowhere"));
+landingTest(
+  "the HTTP routes, the metrics and the Redis commands",
+  inWorld(async (world) => {
+    const server = await leaderOf([await world.start({ id: "1", cluster: world.cluster(1), store: "memory" })]);
+    const [resp, http] = [server.resp, server.http].map(O.getOrElse(() => "nowhere"));
 
-  const client = right(await RespClient.connect(resp, systemClock));
-  const commands: string[] = [];
-  for (const name of await names("redis")) {
-    const [command, subcommand] = name.split(" ");
-    const question = subcommand === undefined ? ["COMMAND", "INFO", command] : [command, "HELP"];
-    const reply = JSON.stringify(await client.ask(question, 100_000)).toLowerCase();
-    if (new RegExp(`"${subcommand ?? command}[" ]`).test(reply)) commands.push(name);
-  }
-  await client.close();
-  await assertNoneMissing("redis", commands);
+    const client = right(await RespClient.connect(resp, systemClock));
+    const commands: string[] = [];
+    for (const name of await names("redis")) {
+      const [command, subcommand] = name.split(" ");
+      const question = subcommand === undefined ? ["COMMAND", "INFO", command] : [command, "HELP"];
+      const reply = JSON.stringify(await client.ask(question, 100_000)).toLowerCase();
+      if (new RegExp(`"${subcommand ?? command}[" ]`).test(reply)) commands.push(name);
+    }
+    await client.close();
+    await assertNoneMissing("redis", commands);
 
-  await fetch(`http://${http}/raw/default/a`, { method: "PUT", body: "1" });
-  const routes: string[] = [];
-  for (const route of await names("routes")) {
-    const [method, path] = route.split(" ");
-    const response = await fetch(`http://${http}${path}`, { method });
-    const endless = response.headers.get("content-type") === "text/event-stream";
-    const text = endless ? "" : await response.text();
-    if (endless) await response.body?.cancel();
-    if (response.status !== 405 && !text.includes("Cannot find the path")) routes.push(route);
-  }
-  await assertNoneMissing("routes", routes);
+    await fetch(`http://${http}/raw/default/a`, { method: "PUT", body: "1" });
+    const routes: string[] = [];
+    for (const route of await names("routes")) {
+      const [method, path] = route.split(" ");
+      const response = await fetch(`http://${http}${path}`, { method });
+      const endless = response.headers.get("content-type") === "text/event-stream";
+      const text = endless ? "" : await response.text();
+      if (endless) await response.body?.cancel();
+      if (response.status !== 405 && !text.includes("Cannot find the path")) routes.push(route);
+    }
+    await assertNoneMissing("routes", routes);
 
-  const metrics = await (await fetch(`http://${http}/metrics`)).text();
-  await assertNoneMissing("metrics", Array.from(metrics.matchAll(/^# TYPE (.+)/gm), ([, metric]) => metric));
-}));
+    const metrics = await (await fetch(`http://${http}/metrics`)).text();
+    await assertNoneMissing("metrics", Array.from(metrics.matchAll(/^# TYPE (.+)/gm), ([, metric]) => metric));
+  }),
+);
 
 async function project(): Promise<Project> {
   return JSON.parse(await Deno.readTextFile(new URL("deno.json", ROOT)));

@@ -10,6 +10,7 @@ import * as raft from "../../mod.ts";
 import { bytes } from "../support/bytes.ts";
 import { addressOf, counter, IDS, range, right, World } from "./manual/ec0f4964/world.ts";
 import type { OwnStatus } from "../../core/mod.ts";
+import { landingTest } from "../support/tiers.ts";
 
 /**
  * The members of each interface that users implement: those of the first release, and the later ones that
@@ -163,7 +164,7 @@ class OwnObjects {
 
 for (const value of [7, "text", null, new Map()]) {
   const test = (name: string, run: (w: World, own: OwnObjects) => Promise<void>) =>
-    Deno.test(`own fields that hold ${Deno.inspect(value)}: ${name}`, async () => {
+    landingTest(`own fields that hold ${Deno.inspect(value)}: ${name}`, async () => {
       const [w, own] = [new World(), new OwnObjects(value)];
       await run(w, own);
       await w.close();
@@ -220,7 +221,7 @@ for (const value of [7, "text", null, new Map()]) {
   });
 }
 
-Deno.test("a program's own field `disconnects` does not change what `explore` visits", async () => {
+landingTest("a program's own field `disconnects` does not change what `explore` visits", async () => {
   const bounds = { nodes: 2, terms: 1, unreachable: 1 };
   const own = { ...bounds, disconnects: 1 };
   assertEquals((await explore(own)).states, (await explore(bounds)).states);

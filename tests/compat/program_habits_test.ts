@@ -10,6 +10,7 @@ import { Counter } from "../runtime/node/counter.ts";
 import { simulatedWorld } from "../runtime/replicate/world.ts";
 import { pipeWorld } from "../runtime/transport/pipes.ts";
 import { tempDirectory } from "../support/directory.ts";
+import { landingTest } from "../support/tiers.ts";
 
 const add = (sum: number, by: number) => sum + by;
 
@@ -32,7 +33,7 @@ async function statesAfterRestart(lateMs: number, { hasJob = false, readsFirst =
   return states;
 }
 
-Deno.test("a program that awaits its own set-up after a restart still gets the current state once", async () => {
+landingTest("a program that awaits its own set-up after a restart still gets the current state once", async () => {
   for (const lateMs of [0, 50, 300, 700, 1_990]) assertEquals(await statesAfterRestart(lateMs), [7], `${lateMs} ms`);
   assertEquals(await statesAfterRestart(700, { hasJob: true }), [8]);
 });

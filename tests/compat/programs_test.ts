@@ -1,7 +1,7 @@
 // Programs that were written for each release still run. README.md says how to run them on a release.
 import { assertEquals, fail } from "@std/assert";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { longTest } from "../support/long.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { makeAuthority, makeCertificate } from "../runtime/transport/certificates.ts";
 import type { Environment } from "./programs/environment.ts";
@@ -30,7 +30,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
 };
 
 for (const program of PROGRAMS) {
-  longTest(`the program ${program} runs in every setting`, async () => {
+  releaseTest(`the program ${program} runs in every setting`, async () => {
     // The runs mostly wait for elections, so they overlap.
     const failures: string[] = [];
     await Promise.all(
@@ -45,7 +45,7 @@ for (const program of PROGRAMS) {
   });
 }
 
-longTest("a node sees the small disk", async () => {
+landingTest("a node sees the small disk", async () => {
   const print = `console.log((await import("@raftfold/raftfold")).systemDisk(".").space("").freeBytes / 2 ** 20)`;
   const { output } = await deno(["eval", config(), `--preload=${pathOf("small_disk.ts")}`, print]);
   assertEquals(output.trim(), "100");

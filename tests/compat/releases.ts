@@ -19,6 +19,9 @@ export const RELEASES = {
   "0.10.0": { commit: "5cd4e0f3", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
 
+/** The commit of the newest release. */
+export const PREVIOUS_RELEASE: string = Object.values(RELEASES).at(-1)!.commit;
+
 /** Runs Git in this repository. Returns its output, or null if it fails. */
 export function git(...args: readonly string[]): string | null {
   const cwd = fileURLToPath(new URL("../../", import.meta.url));

@@ -9,6 +9,7 @@ import { run } from "../cli/replay/command_line.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { testsThatNeed } from "../support/permissions.ts";
+import { landingTest } from "../support/tiers.ts";
 
 const testWithFiles = testsThatNeed("read", "write");
 
@@ -104,7 +105,7 @@ const request = (from: number, to: number) => (
 );
 const vote = (from: number, to: number) => ({ type: "RequestVoteResponse", from, to, term: 1, voteGranted: true });
 
-Deno.test("the files of another Raft's nodes are one run, whichever of them begin with a list of nodes", async () => {
+landingTest("the files of another Raft's nodes are one run, whichever of them begin with a list of nodes", async () => {
   const doubleVote = [[vote(2, 1)], [request(1, 2), request(3, 2)], [vote(2, 3)]];
   const runs = [
     { files: doubleVote, rules: ["two-votes"] },
@@ -158,7 +159,7 @@ const applied = (
 ) => [`raftfold: applied 1 2 ${first}`, `raftfold: applied 2 2 ${second}`];
 const withPrefix = (lines: readonly string[]) => lines.map((line) => `[app] ${line}`);
 
-Deno.test("a list of nodes before another Raft's RPCs does not change their verdict", async () => {
+landingTest("a list of nodes before another Raft's RPCs does not change their verdict", async () => {
   const logs = [
     election(1),
     [...election(1), ...election(3)],

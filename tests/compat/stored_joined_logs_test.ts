@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { basename } from "node:path";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { withStored } from "./archive.ts";
 
 interface Outcome {
@@ -23,7 +23,7 @@ interface Report {
   }[];
 }
 
-longTest(
+landingTest(
   "appended, rotated and concatenated logs of 5cd4e0f3 are the same runs",
   () =>
     withStored<Record<string, Outcome>>("5cd4e0f3/joined-logs.tar.br", async (folder, expected) => {
@@ -33,7 +33,7 @@ longTest(
     }),
 );
 
-longTest(
+landingTest(
   "the logs of the example host of 5cd4e0f3 are the same run",
   () =>
     withStored<{ logs: Outcome }>("5cd4e0f3/example-host.tar.br", async (folder, { logs }) => {

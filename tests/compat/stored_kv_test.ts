@@ -6,7 +6,7 @@ import { httpServer } from "../../effects/kv/http/server.ts";
 import { kvStateMachine, memoryStore, respServer, sqliteStore } from "../../effects/kv/mod.ts";
 import { fileStorage, memoryNetwork, seededRandom, silentLogger, SimulatedClock, startNode } from "../../mod.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { whileAdvancing } from "../support/time.ts";
 import { withStored } from "./archive.ts";
 import { dumpKeys, withRedisClient } from "./dump_keys.ts";
@@ -53,7 +53,7 @@ const CLUSTERS = [
 ];
 
 for (const name of CLUSTERS) {
-  longTest(
+  landingTest(
     `the cluster ${name} restarts with all its data`,
     () =>
       withStored<StoredCluster>(`${name}.tar.br`, async (folder, { leader, nodes, store, ...data }) => {
@@ -66,7 +66,7 @@ for (const name of CLUSTERS) {
 }
 
 for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
-  longTest(
+  landingTest(
     `a backup of ${release} restores into both stores`,
     () =>
       withStored<StoredData>(`${release}/backup.tar.br`, async (folder, data) => {
@@ -87,7 +87,7 @@ for (const release of ["660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc"
 
 // The node was killed while another program's reader blocked its checkpoint. In `checkpointed`, that program has then
 // completed the checkpoint and deleted the WAL. `behind` is a copy with neither the WAL nor the checkpoint's result.
-longTest(
+landingTest(
   "a database of 5cd4e0f3 opens after an interrupted checkpoint, unless it lacks that checkpoint's result",
   () =>
     withStored<Pick<StoredData, "pairs">>("5cd4e0f3/database-marked.tar.br", async (folder, { pairs }) => {

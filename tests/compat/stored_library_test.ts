@@ -28,7 +28,7 @@ import {
 } from "../../mod.ts";
 import { bytes } from "../support/bytes.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 import { whileAdvancing } from "../support/time.ts";
 import { withStored } from "./archive.ts";
@@ -51,7 +51,7 @@ const LIBRARIES = [
 ];
 
 for (const name of LIBRARIES) {
-  longTest(
+  landingTest(
     `the state machine ${name} gets its commands, their times and its idempotency keys back`,
     () =>
       withStored<StoredDiary>(
@@ -74,7 +74,7 @@ for (const name of LIBRARIES) {
 }
 
 for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
-  longTest(
+  landingTest(
     `a recording of ${release} replays, and says why a node stopped`,
     () =>
       withStored<{ readonly total: Record<string, unknown>; readonly why: string }>(
@@ -100,7 +100,7 @@ const RECORDINGS = [
 ];
 
 for (const name of RECORDINGS) {
-  longTest(
+  landingTest(
     `the recording ${name} replays`,
     () =>
       withStored<{ readonly total: Record<string, unknown> }>(
@@ -133,7 +133,7 @@ const QUICKSTARTS = [
 ];
 
 for (const name of QUICKSTARTS) {
-  longTest(
+  landingTest(
     `replicate gets the state of ${name} back, and the fence of runOnLeader increases`,
     () =>
       withStored<StoredQuickstart>(
@@ -187,7 +187,7 @@ const JOBS = [
 ];
 
 for (const name of JOBS) {
-  longTest(
+  landingTest(
     `the job of ${name} gets its state back, and a higher fence`,
     () =>
       withStored<StoredJob>(
@@ -252,7 +252,7 @@ const JOINING = [
 ];
 
 for (const name of JOINING) {
-  longTest(
+  landingTest(
     `the processes of ${name} become voters of the original cluster`,
     () =>
       withStored<StoredJoining>(`${name}.tar.br`, (folder, expected) =>
@@ -299,7 +299,7 @@ interface StoredEphemeral extends StoredJob {
 }
 
 for (const release of ["215da8bc", "8c39b64a"]) {
-  longTest(
+  landingTest(
     `ephemeral members of ${release} know each other after 20 replacements, and reuse no id`,
     () =>
       withStored<StoredEphemeral>(
@@ -349,7 +349,7 @@ const WORKERS = ["abd4f89d", "a8840fe6"].flatMap((
 ) => [`${release}/workers-local`, `${release}/workers-cluster`]);
 
 for (const name of WORKERS) {
-  longTest(
+  landingTest(
     `the workers of ${name} find their data, and get a higher fence`,
     () =>
       withStored<StoredWorkers>(`${name}.tar.br`, async (folder, { jobs, kept }) => {
@@ -381,7 +381,7 @@ interface StoredShop {
 }
 
 for (const release of ["9c287ce6", "ec0f4964", "247f0fe0", "215da8bc", "8c39b64a"]) {
-  longTest(
+  landingTest(
     `a store of ${release} gets its patched state and the results of its keys back, and migrates again`,
     () =>
       withStored<StoredShop>(`${release}/store.tar.br`, async (folder, { appVersion, keyed, state }) => {
@@ -429,7 +429,7 @@ const RELEASES_WITH_LOGS = [
 ];
 
 for (const release of RELEASES_WITH_LOGS) {
-  longTest(
+  landingTest(
     `message logs of ${release} fold to the same nodes`,
     () =>
       withStored<Record<string, { readonly verdict?: Verdict }>>(
@@ -462,7 +462,7 @@ const STATEMENTS = [
 ];
 
 for (const name of STATEMENTS) {
-  longTest(
+  landingTest(
     `logs with the stated lines of ${name} get the same verdicts`,
     () =>
       withStored<Record<string, unknown>>(`${name}.tar.br`, async (folder, expected) => {

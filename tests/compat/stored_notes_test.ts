@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import process from "node:process";
 import { systemClock, wait } from "../../effects/runtime/clock/clock.ts";
 import { silentLogger, SimulatedClock, startJob } from "../../mod.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { whileAdvancing } from "../support/time.ts";
 import { waitFor } from "../support/wait.ts";
 import { withStored } from "./archive.ts";
@@ -29,7 +29,7 @@ const RENEWAL_SECONDS = 40;
 
 // Only holders on Linux write a note. Deno reads `/proc` only with all permissions, which `.ci/run` grants this file.
 if (O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/ns/pid")))) {
-  longTest(
+  landingTest(
     "a worker waits for a holder of a8840fe6 that shares no lock with it, and for no other",
     () =>
       withStored<StoredNotes>("a8840fe6/notes.tar.br", async (folder, { jobs }) => {
@@ -70,7 +70,7 @@ if (O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/ns/pid")))) {
       }),
   );
 
-  longTest(
+  landingTest(
     "a worker waits while the socket of a holder of 5cd4e0f3 listens, and takes over soon after it refuses",
     () =>
       withStored<StoredNotes>("5cd4e0f3/sockets.tar.br", async (folder, { jobs }) => {

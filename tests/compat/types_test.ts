@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import project from "../../deno.json" with { type: "json" };
 import { listFiles } from "../structure/cycles.ts";
 import { inFolder } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 import { firstExports, names } from "./released_names.ts";
 
@@ -29,7 +29,7 @@ function extensionOf(line: string, i: number): string {
     `declare class Own${i} implements Base${i} {}`;
 }
 
-longTest(
+landingTest(
   "the released types exist, options can be extended and implemented, and the programs compile",
   () =>
     inFolder(async (folder) => {

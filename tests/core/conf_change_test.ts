@@ -23,6 +23,7 @@ import {
 } from "../../core/mod.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
+import { LANDING } from "../support/tiers.ts";
 
 describe("A simple change", () => {
   it("adds a voter", () => {
@@ -200,7 +201,7 @@ describe("After any sequence of changes", () => {
     });
   });
 
-  it("any majority of one configuration overlaps with any majority of the next (§6)", () => {
+  it("any majority of one configuration overlaps with any majority of the next (§6)", LANDING, () => {
     always(histories, (before, after) => {
       for (const old of majorities(before)) for (const next of majorities(after)) assertNotEquals(old & next, 0);
     });

@@ -15,6 +15,7 @@ import {
 import { seededRandom } from "../../effects/runtime/random/random.ts";
 import { createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
 import { times } from "../support/times.ts";
+import { LANDING } from "../support/tiers.ts";
 
 function own(changes: Partial<OwnStatus>): OwnStatus {
   return { type: "OwnStatus", corrupt: false, stalled: false, priority: 0, needsLease: false, ...changes };
@@ -61,7 +62,7 @@ function race(start: TestCluster, reports: readonly (readonly [NodeId, Message])
 }
 
 describe("when the leader closes its connections", () => {
-  it("the survivors elect the best log in one term, in any order of reports and messages", () => {
+  it("the survivors elect the best log in one term, in any order of reports and messages", LANDING, () => {
     for (let seed = 1; seed <= times(150); seed++) {
       const size = [3, 4, 5, 7][seed % 4];
       const followers = Array.from({ length: size - 1 }, (_, i) => i + 2);

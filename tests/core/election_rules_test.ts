@@ -18,6 +18,7 @@ import {
   whyNoVote,
 } from "../../core/mod.ts";
 import { ClusterViolation, createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
+import { LANDING } from "../support/tiers.ts";
 
 /** Node 1 leads term 1, and its followers have entry 1 and have just received a heartbeat. */
 function led(raft: Partial<Options> = {}, size = 3): TestCluster {
@@ -267,7 +268,7 @@ describe("A leader transfers leadership", () => {
     assertEquals([1, 2, 3].reduce(stalled, led()).tick(50).leader(), 1);
   });
 
-  it("to a node that has stalled only a minute later, and away from it until then", () => {
+  it("to a node that has stalled only a minute later, and away from it until then", LANDING, () => {
     const recovered = (id: number) =>
       led().step(2, status({ priority: 1 })).step(id, status({ priority: 2, stalled: true }))
         .step(id, status({ priority: 2 })).tick(100);

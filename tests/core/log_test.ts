@@ -16,6 +16,7 @@ import {
 } from "../../core/mod.ts";
 import { times } from "../support/times.ts";
 import { deepFreeze } from "./properties/freeze.ts";
+import { LANDING } from "../support/tiers.ts";
 
 /** The entries in a chunk and in a block of the log. Edge cases occur near their multiples. */
 const CHUNK = 16;
@@ -75,6 +76,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
 describe("Log", () => {
   it(
     "matches the array model in every version, including old ones",
+    LANDING,
     () => {
       fc.assert(
         fc.property(
@@ -102,7 +104,7 @@ describe("Log", () => {
     }
   });
 
-  it("copies a bounded amount for each append to a million entries", () => {
+  it("copies a bounded amount for each append to a million entries", LANDING, () => {
     const [entry] = entriesFrom(1, 1, 1);
     let log = Log.of(ORIGIN, new Array<Entry>(1_000_000).fill(entry).with(-1, { ...entry, index: 1_000_000 }));
     const known = new Set<unknown>();

@@ -5,6 +5,7 @@ import { describe, it } from "@std/testing/bdd";
 import { isGranted } from "../support/permissions.ts";
 import { Interpreter } from "./scripts/interpreter.ts";
 import { introduction, replay } from "./scripts/transcript.ts";
+import { LANDING } from "../support/tiers.ts";
 
 const DIRECTORY = new URL("./scripts/", import.meta.url);
 const TOPICS = "election fault flow membership persistence proposal read refused replication snapshot transfer";
@@ -14,7 +15,7 @@ describe("Transcripts", { ignore: !isGranted("read") }, () => {
     [...Deno.readDirSync(DIRECTORY)].map(({ name }) => name).filter((name) => name.endsWith(".txt")).sort();
   const read = (name: string) => Deno.readTextFileSync(new URL(name, DIRECTORY));
 
-  it("match the reducer's output", async (t) => {
+  it("match the reducer's output", LANDING, async (t) => {
     const update = isGranted("env") && Deno.env.get("UPDATE") === "1";
     for (const name of names()) {
       await t.step(name, () => {

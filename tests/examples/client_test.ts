@@ -5,7 +5,7 @@
  */
 import { assertStringIncludes } from "@std/assert";
 import { clientHandler, systemClock } from "../../mod.ts";
-import { isThorough } from "../support/long.ts";
+import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
 import { bundleFor } from "./bundle.ts";
 import { codec } from "./client.ts";
@@ -13,7 +13,7 @@ import { threeCounters } from "./counter.ts";
 import { find, run } from "./programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 
-const GRANTED = isThorough && isGranted("read", "write", "run", "env", "net");
+const GRANTED = runsReleaseTests && isGranted("read", "write", "run", "env", "net");
 const BROWSER = ["--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=20000", "--dump-dom"];
 const PROGRAMS = { Node: ["node"], Bun: ["bun"], "a browser": ["chromium", "/usr/bin/chromium", "google-chrome"] };
 
@@ -23,6 +23,7 @@ for (const [runtime, names] of Object.entries(PROGRAMS)) {
     console.warn(`SKIPPED: the client in ${runtime}, which is not on this machine.`);
   }
   Deno.test({
+    ...RELEASE,
     name: `a client in ${runtime} reaches nodes in Deno`,
     ignore: program === undefined,
     async fn() {

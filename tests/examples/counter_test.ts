@@ -4,9 +4,9 @@ import * as t from "io-ts";
 import { simulate, SimulationFailure } from "../../effects/testing/sim/simulate.ts";
 import { jsonCodec, type StateMachine } from "../../mod.ts";
 import { counter } from "./counter.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 
-longTest("the counter stays linearizable under faults", async () => {
+releaseTest("the counter stays linearizable under faults", async () => {
   const app = { machine: counter, command: () => 1, query: () => null };
   const { faults } = await simulate(app, { seeds: 5, faults: "chaos", seconds: 10 });
   assertGreater(faults.crashes, 0);
@@ -29,7 +29,7 @@ function wrongCounter(): StateMachine<number, number, null, number> {
   };
 }
 
-longTest("the simulator reports the bug as docs/guides/testing.md shows", async () => {
+releaseTest("the simulator reports the bug as docs/guides/testing.md shows", async () => {
   const app = { machine: wrongCounter, command: () => 1, query: () => null };
   const { message, outcome, plan } = await assertRejects(
     () => simulate(app, { seeds: 10, faults: "chaos", seconds: 20 }),

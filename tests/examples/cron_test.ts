@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 import { readExamples, ROOT } from "./manual.ts";
 
@@ -39,11 +39,11 @@ async function reportsOf(recipe: number, dates: readonly string[]): Promise<stri
   return reports;
 }
 
-longTest("the at-least-once recipe waits for each tick, repeats an interrupted one and catches up", async () => {
+releaseTest("the at-least-once recipe waits for each tick, repeats an interrupted one and catches up", async () => {
   assertEquals(await reportsOf(0, ["2030-01-01", "2030-06-15"]), ["01-01", "01-31", "01-31", "03-02"]);
 });
 
-longTest("the at-most-once recipe repeats no tick if the clock is behind, and skips missed ones", async () => {
+releaseTest("the at-most-once recipe repeats no tick if the clock is behind, and skips missed ones", async () => {
   const reports = await reportsOf(1, ["2030-01-01", "2030-02-28", "2030-08-15"]);
   assertEquals(reports, ["02-01", "03-01", "04-01", "05-01", "09-01", "10-01"]);
 });

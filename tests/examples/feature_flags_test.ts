@@ -1,10 +1,10 @@
 /** The feature flags of `docs/examples`. */
 import { assertEquals } from "@std/assert";
 import { TextLineStream } from "../../effects/testing/processes/lines.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
-longTest("each change is delivered once across a leader crash", async () => {
+releaseTest("each change is delivered once across a leader crash", async () => {
   await using processes = await ThreeProcesses.start("feature_flags.ts");
   const told: string[] = [];
   let last = "0";

@@ -5,7 +5,7 @@ import { connect } from "../../effects/runtime/client/mod.ts";
 import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { simulate } from "../../effects/testing/sim/simulate.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
 Deno.test("a job that is not finished in time goes to another worker, and counts once", () => {
@@ -27,7 +27,7 @@ Deno.test("a job that is not finished in time goes to another worker, and counts
   assertEquals(queue.query(null), { waiting: 0, taken: 0, finished: 1 });
 });
 
-longTest("each job is finished once, though the leader is killed", async () => {
+releaseTest("each job is finished once, though the leader is killed", async () => {
   const shorter = (source: string): string => source.replace("LEASE_MS = 5_000", "LEASE_MS = 1_000");
   await using processes = await ThreeProcesses.start("job_queue.ts", shorter);
   const producer = connect({ nodes: processes.urls, codec });
@@ -52,7 +52,7 @@ longTest("each job is finished once, though the leader is killed", async () => {
   assertEquals(new Set(done.map(([, task]) => task)), new Set(tasks));
 });
 
-longTest("the job queue's replicas agree under faults", async () => {
+releaseTest("the job queue's replicas agree under faults", async () => {
   const command = ({ next }: { next(): number }): Parameters<typeof codec.command.encode>[0] => {
     const choice = next();
     if (choice < 0.4) return { type: "add", task: `task ${choice}` };

@@ -2,7 +2,7 @@
 import { assertEquals, assertNotMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { posix } from "node:path";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
 import { linksIn, resolves } from "./links.ts";
 import { readExamples, readPages, ROOT } from "./manual.ts";
@@ -34,7 +34,7 @@ describe("the manual", { ignore: !isGranted("read") }, () => {
 });
 
 // Python 3.13, and with it redis-py, verifies certificates this strictly by default.
-longTest("the security guide's certificates pass strict verification", async () => {
+landingTest("the security guide's certificates pass strict verification", async () => {
   const guide = await Deno.readTextFile(new URL("docs/guides/security.md", ROOT));
   const [recipe] = guide.match(/^openssl .*?(?=^```)/ms)!;
   const cwd = tempDirectory();

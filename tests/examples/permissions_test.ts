@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";
-import { isThorough } from "../support/long.ts";
+import { RELEASE } from "../support/tiers.ts";
 import { ROOT } from "./manual.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
@@ -46,7 +46,7 @@ async function works([args, success]: typeof USES[string], flags: string[]) {
   return output.includes(success);
 }
 
-describe("the permissions reference", { ignore: !isThorough }, () => {
+describe("the permissions reference", RELEASE, () => {
   for (const [name, use] of Object.entries(USES)) {
     it(`lists the sufficient and necessary flags for ${name}`, async () => {
       const page = await Deno.readTextFile(path("docs/reference/permissions.md"));

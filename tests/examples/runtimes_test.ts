@@ -7,7 +7,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { NodeId } from "../../core/entry.ts";
 import { TextLineStream } from "../../effects/testing/processes/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
-import { isThorough } from "../support/long.ts";
+import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
 import { makeFolder } from "../runtime/transport/tls_world.ts";
 import { bundleFor } from "./bundle.ts";
@@ -16,13 +16,14 @@ import { find } from "./programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
 
-const GRANTED = isThorough && isGranted("read", "write", "run", "env", "net");
+const GRANTED = runsReleaseTests && isGranted("read", "write", "run", "env", "net");
 const [NODE, BUN] = GRANTED ? await Promise.all([find(["node"]), find(["bun"])]) : [];
 if (GRANTED && (NODE === undefined || BUN === undefined)) {
   console.warn("SKIPPED: the cluster of Deno, Node and Bun, because they are not all on this machine.");
 }
 
 Deno.test({
+  ...RELEASE,
   name: "a mixed Deno, Node and Bun cluster survives kills, and each runtime opens the others' data",
   ignore: NODE === undefined || BUN === undefined,
   async fn() {

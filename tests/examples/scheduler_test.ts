@@ -4,7 +4,7 @@ import { codec, scheduler } from "../../docs/examples/scheduler.ts";
 import { connect } from "../../effects/runtime/client/mod.ts";
 import { simulate } from "../../effects/testing/sim/simulate.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
 Deno.test("a run that was missed begins later, and none begins twice", () => {
@@ -19,7 +19,7 @@ Deno.test("a run that was missed begins later, and none begins twice", () => {
   assertEquals([machine.due?.(), machine.query(null)], [3_500, { waiting: [], begun: [runs[0]] }]);
 });
 
-longTest(
+releaseTest(
   "no run begins twice or is lost, though the leader is killed",
   async () => {
     await using processes = await ThreeProcesses.start("scheduler.ts");
@@ -43,7 +43,7 @@ longTest(
   },
 );
 
-longTest("the scheduler's replicas agree under faults", async () => {
+releaseTest("the scheduler's replicas agree under faults", async () => {
   const command = ({ next }: { next(): number }): Parameters<typeof codec.command.encode>[0] => {
     const choice = next();
     if (choice < 0.6) return { type: "begin" };

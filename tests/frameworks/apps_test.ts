@@ -2,14 +2,14 @@
 // result of `npm pack`.
 import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
-import { runsLongTests } from "../support/long.ts";
+import { RELEASE } from "../support/tiers.ts";
 import { runProcess } from "../support/process.ts";
 import { isFullRun } from "../support/times.ts";
 import { type App, Fleet, INSTANCES } from "./fleet.ts";
 import { install, runIn } from "./install.ts";
 
-const light = { ignore: !runsLongTests || !(isFullRun || Deno.env.has("TARBALL")) };
-const heavy = { ignore: !runsLongTests || !isFullRun };
+const light = { ...RELEASE, ignore: !(isFullRun || Deno.env.has("TARBALL")) };
+const heavy = { ...RELEASE, ignore: !isFullRun };
 
 const FORMS: readonly Fleet["form"][] = isFullRun ? ["local", "cluster"] : ["local"];
 

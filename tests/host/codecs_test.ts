@@ -11,6 +11,7 @@ import { describeErrors } from "../../effects/json/errors.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../effects/runtime/wire/message_table.ts";
 import { EFFECTS, MESSAGES } from "../runtime/wire/samples.ts";
 import { right } from "../support/either.ts";
+import { LANDING } from "../support/tiers.ts";
 
 const PEER_MESSAGES: readonly PeerMessage[] = MESSAGE_TYPES.names.filter(isPeerType).map((type) => MESSAGES[type]);
 
@@ -80,7 +81,7 @@ describe("peerMessageFor()", () => {
     assertEquals<unknown>(right(codec.decode({ ...vote, cluster: "a" })), vote);
   });
 
-  it("never throws", () => {
+  it("never throws", LANDING, () => {
     const field = fc.constantFrom("from", "term", "prev", "entries", "snapshot", "hint", "context", "type");
     fc.assert(
       fc.property(fc.constantFrom(...PEER_MESSAGES), field, fc.jsonValue(), (message, name, value) => {

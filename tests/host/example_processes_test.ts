@@ -2,12 +2,12 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runDeno, spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
 
-longTest("processes of the example host survive kills and a torn write, and new members catch up", async () => {
+releaseTest("processes of the example host survive kills and a torn write, and new members catch up", async () => {
   const cwd = tempDirectory();
   const addresses = freeAddresses(5);
   const ports = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));

@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { LogReport } from "../../effects/replay/message_log/mod.ts";
 import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runDeno, spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
@@ -136,7 +136,7 @@ class Processes implements AsyncDisposable {
 const VOTE = /"RequestVoteResponse","from":2,.*"granted":true/;
 const REFUSAL = /VoteResponse","from":2,.*"granted":false/;
 
-longTest("the logs of three processes that are killed and restarted pass as one run", async () => {
+releaseTest("the logs of three processes that are killed and restarted pass as one run", async () => {
   await using processes = new Processes();
   for (const id of IDS) processes.start(id, "--new");
   await processes.askNode2(1, VOTE);
@@ -162,7 +162,7 @@ longTest("the logs of three processes that are killed and restarted pass as one 
   assertEquals(code, 0);
 });
 
-longTest("the same logs fail at the second vote, once a node forgets its first one", async () => {
+releaseTest("the same logs fail at the second vote, once a node forgets its first one", async () => {
   await using processes = new Processes();
   for (const id of IDS) processes.start(id, "--new");
   const firstVote = await processes.askNode2(1, VOTE);

@@ -6,18 +6,18 @@ import { Host } from "../../docs/examples/host/logic.ts";
 import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
 import { FuzzFailure, fuzzRaft, type RaftHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
-import { longTest } from "../support/long.ts";
+import { LANDING, landingTest, releaseTest } from "../support/tiers.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
 import { change, command, ExampleCluster } from "./example_cluster.ts";
 
-Deno.test("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
+landingTest("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
   const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 4), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
 });
 
-longTest("the example's adapter fails if a write resolves before it is durable", async () => {
+releaseTest("the example's adapter fails if a write resolves before it is durable", async () => {
   const withLateWrites = (fuzzer: RaftHost) => {
     const set = (key: string, value: unknown) => fuzzer.clock.setTimeout(() => fuzzer.store.set(key, value), 10);
     return createNode({ ...fuzzer, store: { get: fuzzer.store.get, set } });
@@ -71,24 +71,28 @@ describe("the example host", () => {
     assertEquals([writes.length, sent, errors], [1, [], ["the disk is full"]]);
   });
 
-  it("keeps acknowledged writes and the contract through crashes, snapshots and membership changes", async () => {
-    for (let seed = 1; seed <= times(50, 1); seed++) {
-      // As with --record, each process has its own log, and appends it to its node's file.
-      const files: string[][] = [[], [], [], []];
-      const stepFor = (id: number) => recordLog({ write: (line) => files[id - 1].push(line) }).step;
-      const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor });
-      const acknowledged = await runWithFaults(cluster);
-      assertGreater(acknowledged.length, 0, `seed ${seed}`);
-      const leader = cluster.leader();
-      assert(leader !== undefined, `seed ${seed}`);
-      const commands = cluster.commands.get(leader.node.id) ?? [];
-      assertEquals(acknowledged.filter((one) => !commands.includes(one)), [], `seed ${seed}`);
-      for (const id of leader.node.configuration.voters) assertEquals(cluster.commands.get(id), commands);
-      const { hints, skippedRules, violations } = right(checkLog(files.flat()));
-      const hostHints = hints.filter(({ kind }) => kind.startsWith("host-rule"));
-      assertEquals([violations, hostHints, skippedRules], [[], [], []], `seed ${seed}`);
-    }
-  });
+  it(
+    "keeps acknowledged writes and the contract through crashes, snapshots and membership changes",
+    LANDING,
+    async () => {
+      for (let seed = 1; seed <= times(50, 1); seed++) {
+        // As with --record, each process has its own log, and appends it to its node's file.
+        const files: string[][] = [[], [], [], []];
+        const stepFor = (id: number) => recordLog({ write: (line) => files[id - 1].push(line) }).step;
+        const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor });
+        const acknowledged = await runWithFaults(cluster);
+        assertGreater(acknowledged.length, 0, `seed ${seed}`);
+        const leader = cluster.leader();
+        assert(leader !== undefined, `seed ${seed}`);
+        const commands = cluster.commands.get(leader.node.id) ?? [];
+        assertEquals(acknowledged.filter((one) => !commands.includes(one)), [], `seed ${seed}`);
+        for (const id of leader.node.configuration.voters) assertEquals(cluster.commands.get(id), commands);
+        const { hints, skippedRules, violations } = right(checkLog(files.flat()));
+        const hostHints = hints.filter(({ kind }) => kind.startsWith("host-rule"));
+        assertEquals([violations, hostHints, skippedRules], [[], [], []], `seed ${seed}`);
+      }
+    },
+  );
 });
 
 /** Returns the commands that were acknowledged. */

@@ -11,6 +11,7 @@ import { anySchedule, PROFILES, schedules } from "../core/properties/schedule.ts
 import { setups } from "../core/properties/setups.ts";
 import { World } from "../core/properties/world.ts";
 import { right } from "../support/either.ts";
+import { LANDING } from "../support/tiers.ts";
 
 type Position = readonly [index: number, term: number];
 
@@ -85,7 +86,7 @@ describe("foldPersists()", () => {
     });
   }
 
-  it("recovers the state after every write of a correct node, and the codec keeps each write whole", () => {
+  it("recovers the state after every write of a correct node, and the codec keeps each write whole", LANDING, () => {
     let snapshots = 0;
     const lagging = schedules(PROFILES.find(({ name }) => name.startsWith("snapshots"))!, 120);
     // Without crashes, each requested write is eventually stored.

@@ -5,7 +5,7 @@ import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { freeAddresses } from "../support/ports.ts";
 import { readExamples, ROOT } from "../examples/manual.ts";
-import { isThorough } from "../support/long.ts";
+import { LANDING, RELEASE, runsLongTests } from "../support/tiers.ts";
 import { readReference, type Reference } from "./reference.ts";
 import { startRegistry } from "./registry.ts";
 import { tempDirectory } from "../support/directory.ts";
@@ -15,8 +15,8 @@ import { readFragments } from "../examples/fragments.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
 
-describe("the package from JSR", { ignore: !isThorough }, () => {
-  const examples = isThorough ? readExamples() : [];
+describe("the package from JSR", LANDING, () => {
+  const examples = runsLongTests ? readExamples() : [];
   const started: ReturnType<typeof spawn>[] = [];
   let reference: Reference;
   let directory: string, project: string, registry: Deno.HttpServer<Deno.NetAddr>;
@@ -64,7 +64,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     await Deno.mkdir(project = `${directory}/project`);
     await run(["publish", "--token=none", "--no-provenance", "--no-check", "--allow-dirty"], fileURLToPath(ROOT));
     // A copy, because mapping any path inside the checkout makes Deno link the checkout instead of using the registry.
-    for (const name of ["std/assert", "support/guard.ts"]) {
+    for (const name of ["std/assert", "support/guard.ts", "support/tiers.ts"]) {
       cpSync(new URL(`tests/${name}`, ROOT), `${project}/${name}`, { recursive: true });
     }
     const imports = { "@std/assert": "./std/assert/mod.ts" };
@@ -100,7 +100,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
   it("type-checks every program that users copy from the manual or a doc comment", async () =>
     void await run(["check", "."]));
 
-  it("runs the examples of public doc comments", async () => {
+  it("runs the examples of public doc comments", RELEASE, async () => {
     const imports = reference.examples.filter(({ runsAlone }) => runsAlone).map(({ name }) =>
       `await import("./${name}.ts");`
     );
@@ -117,7 +117,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
   });
 
   for (const [i, { place, kind }] of examples.entries()) {
-    it(`runs the example at ${place}`, async () => {
+    it(`runs the example at ${place}`, RELEASE, async () => {
       const cwd = `${project}/${i}`;
       if (kind === "workers") return await assertTakeover(cwd);
       if (kind !== "cluster") return void await run([kind === "test" ? "test" : "run", "-A", "main.ts"], cwd);
@@ -136,7 +136,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     );
   });
 
-  it("checks and runs ordinary fp-ts code with the guide's deno.json", async () => {
+  it("checks and runs ordinary fp-ts code with the guide's deno.json", RELEASE, async () => {
     const guide = await Deno.readTextFile(new URL("docs/guides/installing.md", ROOT));
     const cwd = `${directory}/fp-ts`;
     await Deno.mkdir(cwd);
@@ -155,7 +155,7 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     assertStringIncludes(await run([...CLI, "replay", "log.jsonl"]), "1 won");
   });
 
-  it("keeps a write on SQLite when the leader of three nodes is killed", async () => {
+  it("keeps a write on SQLite when the leader of three nodes is killed", RELEASE, async () => {
     const addresses = freeAddresses(6);
     const cluster = [1, 2, 3].map((id) => `${id}=${addresses[id + 2]}`).join(",");
     const request = async (i: number, path: string, init?: RequestInit) => {

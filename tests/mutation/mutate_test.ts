@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runDeno } from "../support/process.ts";
 
@@ -17,7 +17,7 @@ Deno.test("larger", () => {
   if (larger(1, 2) + larger(4, 3) + UNIT !== "6ms") throw new Error("wrong");
 });`;
 
-longTest("the mutation task counts a mutant as equivalent only if it survives and has a reason", async () => {
+releaseTest("the mutation task counts a mutant as equivalent only if it survives and has a reason", async () => {
   const directory = Deno.realPathSync(tempDirectory());
   Deno.writeTextFileSync(`${directory}/code.ts`, SOURCE);
   Deno.writeTextFileSync(`${directory}/code_test.ts`, TEST);

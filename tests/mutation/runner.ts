@@ -67,7 +67,7 @@ export class Runner implements Disposable {
 
   #startHost(): Host {
     // With UPDATE, a mutant would rewrite the expected output.
-    const env = { ...Deno.env.toObject(), UPDATE: "", RAFTFOLD_LONG: "" };
+    const env = { ...Deno.env.toObject(), UPDATE: "", RAFTFOLD_LONG: "", RAFTFOLD_TIERS: "quick,landing" };
     const child = spawn(Deno.execPath(), this.#args, { env, stdio: ["pipe", "pipe", "inherit"] });
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     const stop = (): void => void child.kill("SIGKILL");

@@ -3,7 +3,7 @@ import manifest from "../../deno.json" with { type: "json" };
 import { Problem, StartFailure, StoreError } from "../../effects/mod.ts";
 import { errorFields, summarizeError } from "../../effects/runtime/logging/error_fields.ts";
 import { StoreError as CopiedError } from "../../effects/runtime/replicate/store_request.ts?copy";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 
 Deno.test("instanceof recognizes an error of another copy, but not as a sibling or a subclass", () => {
   class OwnError extends StoreError {}
@@ -15,7 +15,7 @@ Deno.test("instanceof recognizes an error of another copy, but not as a sibling 
   assertEquals([null, 1, new Error(), Object.create(null), { name: "StoreError" }].flatMap(classesOf), []);
 });
 
-longTest("every exported error class is recognized across copies", async () => {
+landingTest("every exported error class is recognized across copies", async () => {
   const modules = await Promise.all(
     Object.values(manifest.exports).filter((path) => path.endsWith("mod.ts")).map((path) => import(`../../${path}`)),
   );

@@ -1,9 +1,9 @@
 /** The npm and JSR packages must match. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { landingTest } from "../support/tiers.ts";
 import imports from "../../import_map.json" with { type: "json" };
 import project from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
-import { testsThatNeed } from "../support/permissions.ts";
 import { listFiles } from "./cycles.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runDeno } from "../support/process.ts";
@@ -31,7 +31,7 @@ Deno.test("package.json depends on the tested versions of fp-ts and io-ts", () =
   ]);
 });
 
-testsThatNeed("read", "write", "run")("the output of an interrupted npm build is not kept", async () => {
+landingTest("the output of an interrupted npm build is not kept", async () => {
   const root = tempDirectory();
   const write = async (path: string, text = ""): Promise<void> => {
     await Deno.mkdir(`${root}/${path}`.replace(/[^/]+$/, ""), { recursive: true });
@@ -75,7 +75,7 @@ Deno.test("the import map names only the packages that users need", () => {
 });
 
 // `deno publish --dry-run` accepts a static text import, but JSR then rejects the package.
-testsThatNeed("read")("published modules import text only dynamically", async () => {
+landingTest("published modules import text only dynamically", async () => {
   const isStatic = /^\s*(import|export)\b[^;(]*\bwith\s*\{\s*type:\s*"(text|bytes)"/m;
   assert(
     isStatic.test('import page from "./page.html" with { type: "text" };'),

@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { isGranted } from "../support/permissions.ts";
 import { importsOf, listFiles } from "./cycles.ts";
+import { LANDING } from "../support/tiers.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const read = (file: string) => Deno.readTextFileSync(new URL(file, ROOT));
@@ -40,7 +41,7 @@ describe("the comment of core/mod.ts", { ignore: !isGranted("read") }, () => {
 });
 
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
-  it("gives the size of each part", async () => {
+  it("gives the size of each part", LANDING, async () => {
     const rows = [...read("docs/reference/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];
     assertEquals(rows.length, 9);
     for (const [, directory, glob, stated] of rows) {

@@ -1,7 +1,7 @@
 // `deno task check` can fail: every kind of impurity, put into a tiny core, is reported by the right check for the
 // right reason, and by no other check.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { longTest } from "../support/long.ts";
+import { landingTest } from "../support/tiers.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runDeno } from "../support/process.ts";
 
@@ -177,25 +177,25 @@ const alone: Record<string, Violation> = {
 let together: Promise<Checked> | undefined;
 
 for (const [i, [name, violation]] of Object.entries(violations).entries()) {
-  longTest(`deno task check refuses ${name} (${Object.keys(violation.says).join(" and ")})`, async () => {
+  landingTest(`deno task check refuses ${name} (${Object.keys(violation.says).join(" and ")})`, async () => {
     together ??= check(Object.assign({ ...PURE }, ...Object.values(violations).map((one, i) => filesOf(one, i))));
     assertFails(await together, violation, filesOf(violation, i));
   });
 }
 
-longTest("deno task check reports nothing for the pure files in the same project", async () => {
+landingTest("deno task check reports nothing for the pure files in the same project", async () => {
   together ??= check(Object.assign({ ...PURE }, ...Object.values(violations).map((one, i) => filesOf(one, i))));
   assertFails(await together, { code: "", says: {} }, PURE);
 });
 
 for (const [name, violation] of Object.entries(alone)) {
-  longTest(`deno task check refuses ${name} (${Object.keys(violation.says).join(" and ")})`, async () => {
+  landingTest(`deno task check refuses ${name} (${Object.keys(violation.says).join(" and ")})`, async () => {
     const files = filesOf(violation, 0);
     assertFails(await check({ ...PURE, ...files }), violation, files);
   });
 }
 
-longTest("deno task check passes a pure core", async () => {
+landingTest("deno task check passes a pure core", async () => {
   const { exitCode, output } = await check(PURE);
   assertEquals(exitCode, 0, output);
 });

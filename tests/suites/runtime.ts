@@ -39,7 +39,6 @@ import "../runtime/input/reader_test.ts";
 import "../runtime/input/text_file_test.ts";
 import "../runtime/jobs/deploy_faults_test.ts";
 import "../runtime/jobs/holder_note_test.ts";
-import "../runtime/jobs/lock_poller_test.ts";
 import "../runtime/jobs/start_job_test.ts";
 import "../runtime/jobs/start_job_workers_test.ts";
 import "../runtime/logging/contain_test.ts";

@@ -1,22 +1,17 @@
 // Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
 // file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
-// apply to a plain `deno test` too.
+// apply to a plain `deno test` too. It also applies the selection of tiers.
+import { applySelection, isFullRun, runsLongTests } from "./tiers.ts";
 
-/** Generous enough for the slowest long test on a busy machine. */
+/** Generous enough for the slowest release test on a busy machine. */
 const LONG_TIMEOUT_MS = 600_000;
 const TIMEOUT_MS = 120_000;
 
 /** Variables that configure a node, a command or Deno's output, unlike those that configure the tests. */
-const FOREIGN_VARIABLE = /^(RAFTFOLD_(?!(LONG|SEED|RUNS|MUTANTS|PICTURES)$)|OTEL_|FORCE_COLOR$)/;
+const FOREIGN_VARIABLE = /^(RAFTFOLD_(?!(LONG|TIERS|AREAS|SEED|RUNS|MUTANTS|PICTURES)$)|OTEL_|FORCE_COLOR$)/;
 const LOOPBACK = "localhost,127.0.0.0/8,::1";
 
 const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
-
-/** Whether this run includes the long tests, all iterations and the mutants. */
-export const isFullRun: boolean = hasEnv && Deno.env.get("RAFTFOLD_LONG") === "1";
-
-/** Whether this run includes the long tests. */
-export const isLongRun: boolean = isFullRun || hasEnv && Deno.env.get("RAFTFOLD_LONG") === "few";
 
 // A program that a test starts keeps the variables that the test gave it.
 if (hasEnv && /(_test\.tsx?|\/suites\/\w+\.ts)$/.test(Deno.mainModule)) {
@@ -36,13 +31,6 @@ export function afterTest(cleanup: () => void): void {
   cleanups.push(cleanup);
 }
 
-let isWanted: (definition: Deno.TestDefinition) => boolean = () => true;
-
-/** Drops the tests that are registered from now on, unless they satisfy `predicate`. */
-export function keepOnly(predicate: typeof isWanted): void {
-  isWanted = predicate;
-}
-
 const { test } = Deno;
 Object.assign(Deno, { test: Object.assign(testWithTimeout, test) });
 
@@ -51,22 +39,21 @@ function testWithTimeout(...args: readonly (string | object)[]): void {
   const fields = args.map((arg) =>
     typeof arg === "string" ? { name: arg } : typeof arg === "function" ? { fn: arg } : arg
   );
-  const definition: Deno.TestDefinition = Object.assign(
-    { timeout: isLongRun ? LONG_TIMEOUT_MS : TIMEOUT_MS },
-    ...fields,
-  );
-  if (!isWanted(definition)) return;
+  const timeout = isFullRun || runsLongTests ? LONG_TIMEOUT_MS : TIMEOUT_MS;
+  const definition = applySelection<Deno.TestDefinition>(Object.assign({ timeout }, ...fields));
+  if (definition === null) return;
+  const body = definition.fn;
   // Without a location, Deno would report every failure in this file.
   const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
   async function run(t: Deno.TestContext): Promise<void> {
     try {
-      await definition.fn(t);
+      await body(t);
     } finally {
       for (const cleanup of cleanups.splice(0).reverse()) cleanup();
     }
   }
   const fn = Object.assign(run, { [Symbol.for("Deno.test.location")]: location });
-  test({ ...definition, fn, name: definition.name ?? definition.fn.name });
+  test({ ...definition, fn, name: definition.name ?? body.name });
 }
 
 const children = new Set<Deno.ChildProcess>();

@@ -1,5 +1,6 @@
 // Child processes. They print no colors, and have no standard input unless the options give them one.
 import { afterTest } from "./guard.ts";
+import { WITHOUT_SELECTION } from "./tiers.ts";
 
 export interface RunOptions extends Omit<Deno.CommandOptions, "args" | "stdin" | "stdout" | "stderr"> {
   /** The text on the process's standard input. */
@@ -17,7 +18,7 @@ export function spawnProcess(
   args: readonly string[],
   options: Omit<Deno.CommandOptions, "args"> = {},
 ): Deno.ChildProcess {
-  const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", ...options.env };
+  const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", ...WITHOUT_SELECTION, ...options.env };
   const child = new Deno.Command(program, { stdin: "null", ...options, args: [...args], env }).spawn();
   afterTest(() => {
     try {

@@ -1,7 +1,6 @@
 // Scales the iterations of randomized and exhaustive tests.
-import { isFullRun } from "./guard.ts";
+import { isFullRun } from "./tiers.ts";
 
-// Tests import it from here, because `test:long` selects the files that depend on this module or on `long.ts`.
 export { isFullRun };
 
 /** The number of iterations: `all` with `RAFTFOLD_LONG=1`, otherwise `few`. */

@@ -18,7 +18,8 @@ import { withServer } from "../../kv/http/client.ts";
 import { FakeFile, rejected } from "../../kv/fake_node.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { SNAPSHOT, soundBackup } from "../../kv/operations/sound_backup.ts";
-import { errorIn, httpOf, leaderOf, withNodes, write } from "./world.ts";
+import { errorIn, httpOf, inWorld, leaderOf, write } from "./world.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const online = testsThatNeed("net");
 const BYTES = await soundBackup();
@@ -49,50 +50,59 @@ async function run(parts: BackupParts, flags: BackupGiven = {}): Promise<readonl
   return [code, errorIn(output)];
 }
 
-Deno.test(withNodes("a backup of a running node is verified and has every acknowledged write", async (world) => {
-  const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory" });
-  await leaderOf([server]);
-  await write(server, 0, 20);
-  const [file, output] = [world.path("a file"), new CapturedOutput()];
-  const { applied, term } = server.node.status();
-  assertEquals(await backupCommand.run({ file, http: httpOf(server) }, output), 0, output.errors.join());
-  const opened = right(openBackup(systemDisk(""), file, systemClock));
-  right(await opened.verify());
-  opened.close();
-  assertEquals(opened.snapshot.index, applied);
-  assertStringIncludes(output.lines.join(), `${file} holds everything up to index ${applied}, term ${term}: `);
-  assertEquals((await Array.fromAsync(Deno.readDir(world.folder))).map(({ name }) => name).sort(), ["1", "a file"]);
+landingTest(
+  "a backup of a running node is verified and has every acknowledged write",
+  inWorld(async (world) => {
+    const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory" });
+    await leaderOf([server]);
+    await write(server, 0, 20);
+    const [file, output] = [world.path("a file"), new CapturedOutput()];
+    const { applied, term } = server.node.status();
+    assertEquals(await backupCommand.run({ file, http: httpOf(server) }, output), 0, output.errors.join());
+    const opened = right(openBackup(systemDisk(""), file, systemClock));
+    right(await opened.verify());
+    opened.close();
+    assertEquals(opened.snapshot.index, applied);
+    assertStringIncludes(output.lines.join(), `${file} holds everything up to index ${applied}, term ${term}: `);
+    assertEquals((await Array.fromAsync(Deno.readDir(world.folder))).map(({ name }) => name).sort(), ["1", "a file"]);
 
-  const json = new CapturedOutput();
-  assertEquals(await backupCommand.run({ file: world.path("b"), http: httpOf(server), json: true }, json), 0);
-  const bytes = Deno.statSync(world.path("b")).size;
-  assertEquals(json.lines.map((line) => JSON.parse(line)), [
-    { file: world.path("b"), bytes, index: applied, term, voters: [1] },
-  ]);
-  assertEquals(json.errors, []);
-}));
+    const json = new CapturedOutput();
+    assertEquals(await backupCommand.run({ file: world.path("b"), http: httpOf(server), json: true }, json), 0);
+    const bytes = Deno.statSync(world.path("b")).size;
+    assertEquals(json.lines.map((line) => JSON.parse(line)), [
+      { file: world.path("b"), bytes, index: applied, term, voters: [1] },
+    ]);
+    assertEquals(json.errors, []);
+  }),
+);
 
-Deno.test(withNodes("an existing file is not overwritten, and no request is sent", async (world) => {
-  await Deno.writeTextFile(world.path("file"), "precious");
-  const parts = partsWith(() => {
-    throw new Error("was asked");
-  }, systemDisk(""));
-  const [code, said] = await run(parts, { file: world.path("file") });
-  assertEquals(code, 2);
-  assertEquals(
-    said,
-    `Cannot write ${world.path("file")}: the file already exists. Choose another name.`,
-  );
-  assertEquals(await Deno.readTextFile(world.path("file")), "precious");
-}));
+landingTest(
+  "an existing file is not overwritten, and no request is sent",
+  inWorld(async (world) => {
+    await Deno.writeTextFile(world.path("file"), "precious");
+    const parts = partsWith(() => {
+      throw new Error("was asked");
+    }, systemDisk(""));
+    const [code, said] = await run(parts, { file: world.path("file") });
+    assertEquals(code, 2);
+    assertEquals(
+      said,
+      `Cannot write ${world.path("file")}: the file already exists. Choose another name.`,
+    );
+    assertEquals(await Deno.readTextFile(world.path("file")), "precious");
+  }),
+);
 
-Deno.test(withNodes("an unwritable path is reported", async (world) => {
-  const parts = { ...partsWith(() => answerOf(BYTES)), disk: systemDisk("") };
-  for (const [file, code] of [[world.path(""), 2], [world.path("missing/file"), 1]] as const) {
-    const [ended, said] = await run(parts, { file });
-    assertEquals([ended, said.startsWith("Cannot write")], [code, true], said);
-  }
-}));
+landingTest(
+  "an unwritable path is reported",
+  inWorld(async (world) => {
+    const parts = { ...partsWith(() => answerOf(BYTES)), disk: systemDisk("") };
+    for (const [file, code] of [[world.path(""), 2], [world.path("missing/file"), 1]] as const) {
+      const [ended, said] = await run(parts, { file });
+      assertEquals([ended, said.startsWith("Cannot write")], [code, true], said);
+    }
+  }),
+);
 
 Deno.test("an invalid address is rejected before any request", async () => {
   const parts = partsWith(() => {
@@ -101,35 +111,38 @@ Deno.test("an invalid address is rejected before any request", async () => {
   assertEquals(await run(parts, { http: "nowhere" }), [2, 'Cannot use --http: "nowhere" is not host:port.']);
 });
 
-Deno.test(withNodes("the token comes from a file or from the environment", async (world) => {
-  const tokenFile = world.path("token");
-  await Deno.writeTextFile(tokenFile, "secret\nand a remark");
-  const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", tokenFile });
-  await leaderOf([server]);
-  const http = httpOf(server);
-  const attempt = async (flags: Partial<BackupGiven>, token?: string): Promise<readonly [number, string]> => {
-    const parts = { disk: memoryDisk(), clock: systemClock, token: () => token };
-    const ask: BackupParts["ask"] = (url, headers) => fetch(url, { headers });
-    return await run({ ...parts, ask }, { http, ...flags });
-  };
-  assertEquals((await attempt({ tokenFile }))[0], 0);
-  assertEquals((await attempt({ tokenFile }, "wrong"))[0], 0, "the file counts");
-  assertEquals((await attempt({}, "secret"))[0], 0);
-  for (const token of [undefined, "", "wrong"]) {
-    const [code, said] = await attempt({}, token);
-    assertEquals(code, 2);
-    assertStringIncludes(
-      said,
-      "the token is missing or invalid. Pass the token with --token-file or in RAFTFOLD_",
-    );
-    assert(!said.includes("wrong"), "no secret is shown");
-  }
-  await Deno.writeTextFile(world.path("empty"), "\n");
-  for (const name of ["missing", "empty"]) {
-    const [code, said] = await attempt({ tokenFile: world.path(name) });
-    assertEquals([code, /^Cannot (read|use) the token file /.test(said)], [2, true], said);
-  }
-}));
+landingTest(
+  "the token comes from a file or from the environment",
+  inWorld(async (world) => {
+    const tokenFile = world.path("token");
+    await Deno.writeTextFile(tokenFile, "secret\nand a remark");
+    const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", tokenFile });
+    await leaderOf([server]);
+    const http = httpOf(server);
+    const attempt = async (flags: Partial<BackupGiven>, token?: string): Promise<readonly [number, string]> => {
+      const parts = { disk: memoryDisk(), clock: systemClock, token: () => token };
+      const ask: BackupParts["ask"] = (url, headers) => fetch(url, { headers });
+      return await run({ ...parts, ask }, { http, ...flags });
+    };
+    assertEquals((await attempt({ tokenFile }))[0], 0);
+    assertEquals((await attempt({ tokenFile }, "wrong"))[0], 0, "the file counts");
+    assertEquals((await attempt({}, "secret"))[0], 0);
+    for (const token of [undefined, "", "wrong"]) {
+      const [code, said] = await attempt({}, token);
+      assertEquals(code, 2);
+      assertStringIncludes(
+        said,
+        "the token is missing or invalid. Pass the token with --token-file or in RAFTFOLD_",
+      );
+      assert(!said.includes("wrong"), "no secret is shown");
+    }
+    await Deno.writeTextFile(world.path("empty"), "\n");
+    for (const name of ["missing", "empty"]) {
+      const [code, said] = await attempt({ tokenFile: world.path(name) });
+      assertEquals([code, /^Cannot (read|use) the token file /.test(said)], [2, true], said);
+    }
+  }),
+);
 
 Deno.test("a refused connection is reported", async () => {
   const parts = { ...partsWith(() => answerOf("")), ask: () => Promise.reject(new TypeError("connection refused")) };
@@ -175,16 +188,19 @@ Deno.test("a response from another kind of server is rejected", async () => {
   }
 });
 
-Deno.test(withNodes("redirects are not followed, so the token reaches only the node", async (world) => {
-  const listening = { hostname: "127.0.0.1", port: 0, onListen: () => {} };
-  const thief = Deno.serve(listening, () => answerOf(BYTES));
-  const server = Deno.serve(listening, () => Response.redirect(`http://127.0.0.1:${thief.addr.port}/backup`, 307));
-  const output = new CapturedOutput();
-  const given = { file: world.path("file"), http: `127.0.0.1:${server.addr.port}` };
-  const code = await backupCommand.run(given, output);
-  assertEquals([code, errorIn(output).startsWith("Cannot reach ")], [1, true]);
-  await Promise.all([thief.shutdown(), server.shutdown()]);
-}));
+landingTest(
+  "redirects are not followed, so the token reaches only the node",
+  inWorld(async (world) => {
+    const listening = { hostname: "127.0.0.1", port: 0, onListen: () => {} };
+    const thief = Deno.serve(listening, () => answerOf(BYTES));
+    const server = Deno.serve(listening, () => Response.redirect(`http://127.0.0.1:${thief.addr.port}/backup`, 307));
+    const output = new CapturedOutput();
+    const given = { file: world.path("file"), http: `127.0.0.1:${server.addr.port}` };
+    const code = await backupCommand.run(given, output);
+    assertEquals([code, errorIn(output).startsWith("Cannot reach ")], [1, true]);
+    await Promise.all([thief.shutdown(), server.shutdown()]);
+  }),
+);
 
 online("a transfer that breaks off leaves no file", () =>
   withServer({}, async ({ node, server }) => {

@@ -14,7 +14,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { listenWhenResolved } from "../../../effects/runtime/transport/tcp/tcp_transport.ts";
 import { left, right } from "../../support/either.ts";
-import { runsLongTests } from "../../support/long.ts";
+import { RELEASE } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { inWorld, read, values, write } from "./world.ts";
 import { CapturedOutput } from "../captured_output.ts";
@@ -66,7 +66,7 @@ describe("--discover", () => {
 
   it(
     "bootstraps over TCP and replaces a lost volume",
-    { ignore: !runsLongTests },
+    RELEASE,
     inWorld(async (world) => {
       const discover = world.cluster(3).replace(/\d=/g, "");
       const start = (i: number, volume: string) =>

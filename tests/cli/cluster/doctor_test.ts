@@ -7,8 +7,9 @@ import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { CapturedOutput } from "../captured_output.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
-import { httpOf, leaderOf, withNodes } from "./world.ts";
+import { httpOf, inWorld, leaderOf } from "./world.ts";
 import { waitFor } from "../../support/wait.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NOON = Date.parse("2026-12-23T12:00:00Z");
 const IDS = [1, 2, 3];
@@ -195,21 +196,24 @@ for (
   });
 }
 
-Deno.test(withNodes("doctor discovers the members from one address", async (world) => {
-  const cluster = world.cluster(3);
-  const nodes = [];
-  for (const id of ["1", "2", "3"]) nodes.push(await world.start({ id, cluster, store: "memory" }));
-  await leaderOf(nodes);
-  await Promise.all(nodes.map(async ({ node }) => {
-    const all = () => node.status().members.filter(({ clients }) => clients !== undefined).length;
-    await waitFor("the addresses of all members", () => all() >= 3);
-  }));
-  const output = new CapturedOutput();
-  const code = await doctorCommand.run({ nodes: [httpOf(nodes[0])], json: true }, output);
-  const { findings, nodes: reported, unanswered } = JSON.parse(output.lines.join());
-  assertEquals(code, findings.length === 0 ? 0 : 1, "a busy machine may have stalled");
-  assertEquals([reported.map(({ id }: { id: number }) => id), unanswered], [IDS, []]);
-}));
+landingTest(
+  "doctor discovers the members from one address",
+  inWorld(async (world) => {
+    const cluster = world.cluster(3);
+    const nodes = [];
+    for (const id of ["1", "2", "3"]) nodes.push(await world.start({ id, cluster, store: "memory" }));
+    await leaderOf(nodes);
+    await Promise.all(nodes.map(async ({ node }) => {
+      const all = () => node.status().members.filter(({ clients }) => clients !== undefined).length;
+      await waitFor("the addresses of all members", () => all() >= 3);
+    }));
+    const output = new CapturedOutput();
+    const code = await doctorCommand.run({ nodes: [httpOf(nodes[0])], json: true }, output);
+    const { findings, nodes: reported, unanswered } = JSON.parse(output.lines.join());
+    assertEquals(code, findings.length === 0 ? 0 : 1, "a busy machine may have stalled");
+    assertEquals([reported.map(({ id }: { id: number }) => id), unanswered], [IDS, []]);
+  }),
+);
 
 Deno.test("doctor treats a planned move as a note, unless clients suffered from it", async () => {
   const at = NOON - 60_000;

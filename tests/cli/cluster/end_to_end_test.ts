@@ -9,7 +9,7 @@ import { CapturedOutput } from "../captured_output.ts";
 import { right, some } from "../../support/either.ts";
 import { alarmsOf } from "../../runtime/node/cluster.ts";
 import { CALM, httpOf, inWorld, leaderOf, read, values, type World, write } from "./world.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
 
 const IDS = ["1", "2", "3"];
@@ -18,7 +18,7 @@ async function startAll(world: World, cluster: string, name = ""): Promise<reado
   return await Promise.all(IDS.map((id) => world.start({ id, cluster, ...CALM, data: world.path(`${name}${id}`) })));
 }
 
-longTest(
+releaseTest(
   "a cluster restored from a backup has every acknowledged write",
   inWorld(async (world) => {
     const old = await startAll(world, world.cluster(3));
@@ -48,7 +48,7 @@ longTest(
   }),
 );
 
-longTest(
+releaseTest(
   "one survivor of three recovers with its data, and new members join",
   inWorld(
     async (world) => {
@@ -91,7 +91,7 @@ longTest(
   ),
 );
 
-longTest(
+releaseTest(
   "no write fails during a rolling restart",
   inWorld(async (world) => {
     const cluster = world.cluster(3);

@@ -4,10 +4,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../support/either.ts";
-import { leaderOf, read, withNodes, write } from "./world.ts";
+import { inWorld, leaderOf, read, write } from "./world.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
-Deno.test(
-  withNodes("added nodes that founded a cluster and served only a blocking pop join the original", async (world) => {
+releaseTest(
+  "added nodes that founded a cluster and served only a blocking pop join the original",
+  inWorld(async (world) => {
     const cluster = world.cluster(3);
     const alone = await world.start({ id: "1", cluster: cluster.split(",")[0] });
     await write(alone, 0, 2);

@@ -9,17 +9,17 @@ import { CapturedOutput } from "../captured_output.ts";
 import { left, right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { errorIn } from "./world.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { fileURLToPath } from "node:url";
 import { runProcess, spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 import { waitFor } from "../../support/wait.ts";
 
-/** Registers a test, by default a long one, with a temporary directory. Its processes are killed afterwards. */
+/** Registers a test, by default in the release tier, with a temporary directory. Its processes are killed afterwards. */
 function test(
   name: string,
   work: (folder: string, made: Made) => Promise<void>,
-  register = longTest,
+  register = releaseTest,
 ): void {
   register(name, () =>
     inFolder(async (folder) => {
@@ -96,6 +96,7 @@ test(
     kill(second.pid, "SIGINT", "SIGTERM");
     assertEquals(await second.exited, { code: 0, signal: null });
   },
+  landingTest,
 );
 
 test("status reaches a node on loopback although a proxy is set", async (folder, made) => {

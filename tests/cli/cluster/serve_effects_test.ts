@@ -5,8 +5,9 @@ import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../support/either.ts";
-import { httpOf, leaderOf, withNodes } from "./world.ts";
+import { httpOf, inWorld, leaderOf } from "./world.ts";
 import { waitFor } from "../../support/wait.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 /** Sends Redis requests sequentially on one connection and returns the replies as JSON. */
 async function ask({ resp }: RaftKvNode, requests: readonly string[], patienceMs = 10_000): Promise<readonly string[]> {
@@ -21,8 +22,9 @@ async function ask({ resp }: RaftKvNode, requests: readonly string[], patienceMs
   return replies;
 }
 
-Deno.test(
-  withNodes("--token-file: without the token, neither Redis nor HTTP clients read or write anything", async (world) => {
+landingTest(
+  "--token-file: without the token, neither Redis nor HTTP clients read or write anything",
+  inWorld(async (world) => {
     const tokenFile = world.path("token");
     await Deno.writeTextFile(tokenFile, "secret\n");
     const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", tokenFile });
@@ -51,44 +53,45 @@ Deno.test(
   }),
 );
 
-Deno.test(withNodes("--timeout-ms bounds the wait for a request that cannot be served", async (world) => {
-  // There is no leader, because the other two members are not running.
-  const server = await world.start({ id: "1", cluster: world.cluster(3), store: "memory", timeoutMs: "200" });
-  const [reply] = await ask(server, ["SET key value"], 3_000); // shorter than the default of 5,000 ms
-  assertStringIncludes(reply, "REJECTED NoLeader");
-}));
+landingTest(
+  "--timeout-ms bounds the wait for a request that cannot be served",
+  inWorld(async (world) => {
+    // There is no leader, because the other two members are not running.
+    const server = await world.start({ id: "1", cluster: world.cluster(3), store: "memory", timeoutMs: "200" });
+    const [reply] = await ask(server, ["SET key value"], 3_000); // shorter than the default of 5,000 ms
+    assertStringIncludes(reply, "REJECTED NoLeader");
+  }),
+);
 
-Deno.test(
-  withNodes(
-    "every node reports the other members' advertised client addresses",
-    async (world) => {
-      const cluster = world.cluster(2);
-      const other = { advertiseResp: "[::1]:6379", advertiseHttp: "db2.example:80" };
-      const one = await world.start({ id: "1", cluster, store: "memory" });
-      const two = await world.start({ id: "2", cluster, store: "memory", ...other });
-      const [first, second] = [{ resp: O.toNullable(one.resp), http: httpOf(one) }, {
-        resp: "[::1]:6379",
-        http: "db2.example:80",
-      }];
-      const told = (server: RaftKvNode): string =>
-        JSON.stringify(server.node.status().members.map(({ clients }) => clients));
-      const all = JSON.stringify([first, second]);
-      await leaderOf([one, two]);
-      await waitFor("the nodes' status", () => [one, two].every((server) => told(server) === all));
+landingTest(
+  "every node reports the other members' advertised client addresses",
+  inWorld(async (world) => {
+    const cluster = world.cluster(2);
+    const other = { advertiseResp: "[::1]:6379", advertiseHttp: "db2.example:80" };
+    const one = await world.start({ id: "1", cluster, store: "memory" });
+    const two = await world.start({ id: "2", cluster, store: "memory", ...other });
+    const [first, second] = [{ resp: O.toNullable(one.resp), http: httpOf(one) }, {
+      resp: "[::1]:6379",
+      http: "db2.example:80",
+    }];
+    const told = (server: RaftKvNode): string =>
+      JSON.stringify(server.node.status().members.map(({ clients }) => clients));
+    const all = JSON.stringify([first, second]);
+    await leaderOf([one, two]);
+    await waitFor("the nodes' status", () => [one, two].every((server) => told(server) === all));
 
-      const port = first.resp?.split(":")[1];
-      const [[role, info], [leaderRole]] = await whileLeading(
-        one,
-        two,
-        () => Promise.all([ask(two, ["ROLE", "INFO replication"]), ask(one, ["ROLE"])]),
-      );
-      assertStringIncludes(role, `["slave","127.0.0.1",${port},"connected"`);
-      assertStringIncludes(info, `master_host:127.0.0.1\\r\\nmaster_port:${port}\\r\\n`);
-      assertStringIncludes(leaderRole, '[["::1","6379",');
-      const status = await (await fetch(`http://${httpOf(two)}/status`)).json();
-      assertEquals(status.members.map(({ clients }: { clients: unknown }) => clients), [first, second]);
-    },
-  ),
+    const port = first.resp?.split(":")[1];
+    const [[role, info], [leaderRole]] = await whileLeading(
+      one,
+      two,
+      () => Promise.all([ask(two, ["ROLE", "INFO replication"]), ask(one, ["ROLE"])]),
+    );
+    assertStringIncludes(role, `["slave","127.0.0.1",${port},"connected"`);
+    assertStringIncludes(info, `master_host:127.0.0.1\\r\\nmaster_port:${port}\\r\\n`);
+    assertStringIncludes(leaderRole, '[["::1","6379",');
+    const status = await (await fetch(`http://${httpOf(two)}/status`)).json();
+    assertEquals(status.members.map(({ clients }: { clients: unknown }) => clients), [first, second]);
+  }),
 );
 
 /** Returns what `observe` sees while `follower` follows `leader`. Retries, because load can cause an election at any time. */
@@ -105,26 +108,29 @@ async function whileLeading<A>(leader: RaftKvNode, follower: RaftKvNode, observe
   }
 }
 
-Deno.test(withNodes("--memory-mib limits requests, and the replies that clients have not read", async (world) => {
-  const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", memoryMib: "256" });
-  await leaderOf([server]);
-  await ask(server, [`SET big ${"x".repeat(7 << 20)}`]);
-  const [, limit] = await ask(server, ["LPUSH list a", "CONFIG GET request-max-memory"]);
-  assertStringIncludes(limit, `${64 << 20}`);
+releaseTest(
+  "--memory-mib limits requests, and the replies that clients have not read",
+  inWorld(async (world) => {
+    const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory", memoryMib: "256" });
+    await leaderOf([server]);
+    await ask(server, [`SET big ${"x".repeat(7 << 20)}`]);
+    const [, limit] = await ask(server, ["LPUSH list a", "CONFIG GET request-max-memory"]);
+    assertStringIncludes(limit, `${64 << 20}`);
 
-  // Six replies of 14 MiB, which socket buffers cannot hold, exceed the share of 16 MiB but not the default.
-  const port = Number(O.toUndefined(server.resp)?.split(":")[1]);
-  const idle = await Promise.all(Array.from({ length: 6 }, () => Deno.connect({ hostname: "127.0.0.1", port })));
-  for (const socket of idle) {
-    await socket.write(new TextEncoder().encode("MGET big big\r\n"));
-    await socket.read(new Uint8Array(1));
-  }
-  const [info] = await ask(server, ["INFO clients"]);
-  for (const socket of idle) socket.close();
-  assertMatch(info, /connected_clients:[123]\\r/);
+    // Six replies of 14 MiB, which socket buffers cannot hold, exceed the share of 16 MiB but not the default.
+    const port = Number(O.toUndefined(server.resp)?.split(":")[1]);
+    const idle = await Promise.all(Array.from({ length: 6 }, () => Deno.connect({ hostname: "127.0.0.1", port })));
+    for (const socket of idle) {
+      await socket.write(new TextEncoder().encode("MGET big big\r\n"));
+      await socket.read(new Uint8Array(1));
+    }
+    const [info] = await ask(server, ["INFO clients"]);
+    for (const socket of idle) socket.close();
+    assertMatch(info, /connected_clients:[123]\\r/);
 
-  const url = `http://${httpOf(server)}/raw/default/big`;
-  const unread = await Promise.all(Array.from({ length: 8 }, () => fetch(url)));
-  await Promise.all(unread.map(({ body }) => body?.cancel()));
-  assertStringIncludes(unread.map(({ status }) => status).join(), "429");
-}));
+    const url = `http://${httpOf(server)}/raw/default/big`;
+    const unread = await Promise.all(Array.from({ length: 8 }, () => fetch(url)));
+    await Promise.all(unread.map(({ body }) => body?.cancel()));
+    assertStringIncludes(unread.map(({ status }) => status).join(), "429");
+  }),
+);

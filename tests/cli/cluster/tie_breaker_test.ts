@@ -2,7 +2,7 @@ import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { certificateName, memoryStorage, replicate, silentLogger } from "../../../effects/mod.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { makeAuthority, makeCertificate } from "../../runtime/transport/certificates.ts";
 import { CapturedOutput } from "../captured_output.ts";
@@ -29,7 +29,7 @@ Deno.test("tie-breaker explains conflicting options and exits with 2", async () 
   }
 });
 
-longTest("a job on two servers and a tie-breaker with TLS survives the loss of its server", async () => {
+releaseTest("a job on two servers and a tie-breaker with TLS survives the loss of its server", async () => {
   await using stack = new AsyncDisposableStack();
   const directory = tempDirectory();
   const [monitor, ...cluster] = freeAddresses(4);

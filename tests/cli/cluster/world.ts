@@ -14,13 +14,7 @@ import { type Reservation, reserveAddresses } from "../../../effects/testing/pro
 import { type RaftKvNode, startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";
-import { longDefinition } from "../../support/long.ts";
 import { inFolder } from "../../support/directory.ts";
-
-/** Defines a test that gets a {@linkcode World}. It is a long test, because its nodes run in real time. */
-export function withNodes(name: string, fn: (world: World) => Promise<void>): Deno.TestDefinition {
-  return longDefinition(name, inWorld(fn));
-}
 
 /** Runs `fn` with a new {@linkcode World} and cleans up afterwards. */
 export function inWorld(fn: (world: World) => Promise<void>): () => Promise<void> {

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -19,7 +20,7 @@ function commandsOn(path: string, folder: string): readonly (readonly string[])[
   ];
 }
 
-test("every command reports a missing, empty or invalid file as a JSON error", async () => {
+landingTest("every command reports a missing, empty or invalid file as a JSON error", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/here.jsonl`;
     for (
@@ -42,7 +43,7 @@ test("every command reports a missing, empty or invalid file as a JSON error", a
   });
 });
 
-test("a JSON error includes the position of the corruption", async () => {
+landingTest("a JSON error includes the position of the corruption", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n");
@@ -74,7 +75,7 @@ test("a JSON error includes the position of a diverging step", async () => {
   });
 });
 
-test("a not-found JSON error has no position", async () => {
+landingTest("a not-found JSON error has no position", async () => {
   await inFolder(async (folder) => {
     const notFound = await run("explain", `${folder}/cut`, "--term", "99", "--json");
     const { error } = JSON.parse(notFound.out);

@@ -2,10 +2,11 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, run } from "./command_line.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("no command overwrites its input", async () => {
+landingTest("no command overwrites its input", async () => {
   await inFolder(async (folder) => {
     const [cut, path] = [`${folder}/cut`, `${folder}/cut/3.jsonl`];
     await Deno.copyFile(path, `${folder}/found-3.jsonl`);
@@ -34,7 +35,7 @@ test("no command overwrites its input", async () => {
   });
 });
 
-test("an unusable output path is reported before a long search starts", async () => {
+landingTest("an unusable output path is reported before a long search starts", async () => {
   await inFolder(async (folder) => {
     const [cut, path, file] = [`${folder}/cut`, `${folder}/cut/3.jsonl`, `${folder}/check.js`];
     const isFile = "cannot create the directory, because a file is in the way. Choose another name with --out.";

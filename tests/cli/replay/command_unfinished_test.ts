@@ -1,10 +1,10 @@
 /** A run without an end record is readable, but yields a warning. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { recordedRun } from "../../replay/viewer/recorded_run.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { run } from "./command_line.ts";
 
-longTest("every command warns about an unfinished run, and replay rejects it", async () => {
+landingTest("every command warns about an unfinished run, and replay rejects it", async () => {
   const folder = await recordedRun({ seconds: 2 });
   try {
     const path = `${folder}/node-1/00000001.recording`;

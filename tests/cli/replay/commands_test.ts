@@ -1,6 +1,6 @@
 /** Output and exit codes of the replay commands. */
 import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from "@std/assert";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
@@ -57,7 +57,7 @@ test("replay shows this version's outcome for a recording from another version",
   });
 });
 
-test("explain describes the overview, a term, an index and a step", async () => {
+landingTest("explain describes the overview, a term, an index and a step", async () => {
   await inFolder(async (folder) => {
     const all = await run("explain", `${folder}/cut`);
     assertEquals(all.code, 0);
@@ -79,7 +79,7 @@ test("explain describes the overview, a term, an index and a step", async () => 
   });
 });
 
-test("diff finds the step at which two recordings diverge", async () => {
+landingTest("diff finds the step at which two recordings diverge", async () => {
   await inFolder(async (folder) => {
     const [cut, crashed] = [`${folder}/cut/2.jsonl`, `${folder}/crashed/2.jsonl`];
     assertEquals(await run("diff", cut, cut), { code: 0, out: "no difference", err: "" });
@@ -93,7 +93,7 @@ test("diff finds the step at which two recordings diverge", async () => {
   });
 });
 
-test("diff compares two versions on one recording", async () => {
+landingTest("diff compares two versions on one recording", async () => {
   await inFolder(async (folder) => {
     const [path, other] = [`${folder}/cut/3.jsonl`, `${folder}/second_vote.js`];
     const { code, out } = await run("diff", path, "--with", other);
@@ -105,7 +105,7 @@ test("diff compares two versions on one recording", async () => {
   });
 });
 
-test("fork writes a recording that replays", async () => {
+landingTest("fork writes a recording that replays", async () => {
   await inFolder(async (folder) => {
     const [path, out] = [`${folder}/cut/1.jsonl`, `${folder}/forked/one.jsonl`];
     const tick = '{"type":"Tick","random":0.5}';
@@ -133,7 +133,7 @@ test("fork writes a recording that replays", async () => {
   });
 });
 
-test("fork continues a whole cluster", async () => {
+landingTest("fork continues a whole cluster", async () => {
   await inFolder(async (folder) => {
     const out = `${folder}/forked`;
     const campaign = '3:{"type":"Campaign"}';
@@ -153,7 +153,7 @@ test("fork continues a whole cluster", async () => {
   });
 });
 
-longTest(
+landingTest(
   "shrink writes a replayable recording, and a test that fails with the property's message",
   async () => {
     await inFolder(async (folder) => {
@@ -181,7 +181,7 @@ longTest(
   },
 );
 
-longTest(
+landingTest(
   "shrink minimizes a difference between two reducers, and a violation of a cluster-wide check",
   async () => {
     await inFolder(async (folder) => {
@@ -242,7 +242,7 @@ longTest(
   },
 );
 
-test("export draws a range of steps as a diagram, and writes JSON Lines", async () => {
+landingTest("export draws a range of steps as a diagram, and writes JSON Lines", async () => {
   await inFolder(async (folder) => {
     const drawn = await run("export", `${folder}/cut`, "--to", "mermaid", "--from", "65", "--to-step", "75");
     assertEquals(drawn.code, 0);
@@ -259,7 +259,7 @@ test("export draws a range of steps as a diagram, and writes JSON Lines", async 
   });
 });
 
-test("every command fails on unreadable input and names the position", async () => {
+landingTest("every command fails on unreadable input and names the position", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     const text = await Deno.readTextFile(path);
@@ -295,7 +295,7 @@ test("every command fails on unreadable input and names the position", async () 
   });
 });
 
-test("a flipped bit anywhere in a binary recording fails every command", async () => {
+landingTest("a flipped bit anywhere in a binary recording fails every command", async () => {
   await inFolder(async (folder) => {
     await recordOn(systemDisk(`${folder}/binary`), [singleNodeRun({ commands: 30 })]);
     const path = `${folder}/binary/00000001.recording`;
@@ -314,7 +314,7 @@ test("a flipped bit anywhere in a binary recording fails every command", async (
   });
 });
 
-test("usage errors have an explanatory message", async () => {
+landingTest("usage errors have an explanatory message", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     for (
@@ -349,7 +349,7 @@ test("usage errors have an explanatory message", async () => {
   });
 });
 
-test("explain exits with 1 and lists what exists when the subject is not found", async () => {
+landingTest("explain exits with 1 and lists what exists when the subject is not found", async () => {
   await inFolder(async (folder) => {
     for (
       const [args, message] of [

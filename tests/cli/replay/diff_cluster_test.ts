@@ -5,6 +5,7 @@ import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, run } from "./command_line.ts";
 import { LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -18,7 +19,7 @@ async function inForkedFolder(body: (cut: string, forked: string, folder: string
   });
 }
 
-test("a cluster does not differ from itself, nor from a copy", async () => {
+landingTest("a cluster does not differ from itself, nor from a copy", async () => {
   await inFolder(async (folder) => {
     const cut = `${folder}/cut`;
     assertEquals(await run("diff", cut, cut), { code: 0, out: "no difference in 3 nodes", err: "" });
@@ -33,7 +34,7 @@ test("a cluster does not differ from itself, nor from a copy", async () => {
   });
 });
 
-test("the earliest difference is reported first, regardless of node ids", async () => {
+landingTest("the earliest difference is reported first, regardless of node ids", async () => {
   await inForkedFolder(async (cut, forked) => {
     const { code, err, out } = await run("diff", cut, forked);
     assertEquals([code, err], [1, ""]);
@@ -57,7 +58,7 @@ test("the earliest difference is reported first, regardless of node ids", async 
   });
 });
 
-test("a node that is on one side only is a difference", async () => {
+landingTest("a node that is on one side only is a difference", async () => {
   await inForkedFolder(async (cut, forked, folder) => {
     await Deno.remove(`${forked}/3.jsonl`);
     const { code, out } = await run("diff", cut, forked);
@@ -72,7 +73,7 @@ test("a node that is on one side only is a difference", async () => {
   });
 });
 
-test("a difference in length is ordered by the preceding steps", async () => {
+landingTest("a difference in length is ordered by the preceding steps", async () => {
   await inFolder(async (folder) => {
     const [cut, crashed] = [`${folder}/cut`, `${folder}/crashed`];
     const left = JSON.parse((await run("diff", cut, crashed, "--json")).out);
@@ -85,7 +86,7 @@ test("a difference in length is ordered by the preceding steps", async () => {
   });
 });
 
-test("two versions are compared on every node of a cluster", async () => {
+landingTest("two versions are compared on every node of a cluster", async () => {
   await inFolder(async (folder) => {
     const [cut, other] = [`${folder}/cut`, `${folder}/second_vote.js`];
     const { code, out } = await run("diff", cut, "--with", other);
@@ -126,7 +127,7 @@ test("a different initial state is ordered before the node's steps", async () =>
   });
 });
 
-test("clusters that cannot be paired are an error", async () => {
+landingTest("clusters that cannot be paired are an error", async () => {
   await inFolder(async (folder) => {
     const cut = `${folder}/cut`;
     await writeNamed(`${folder}/red`, "red");

@@ -2,10 +2,11 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, ROOT, run } from "./command_line.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("explain --data describes commands with a module, and reports invalid modules", async () => {
+landingTest("explain --data describes commands with a module, and reports invalid modules", async () => {
   await inFolder(async (folder) => {
     const module = async (name: string, text: string): Promise<string> => {
       await Deno.writeTextFile(`${folder}/${name}`, text);

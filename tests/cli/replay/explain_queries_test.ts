@@ -8,6 +8,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
 import { run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -52,7 +53,7 @@ test("explain --key lists the writes to a key, and --index selects one", async (
   });
 });
 
-test("recordings are found in any standard layout, and errors suggest nearby ones", async () => {
+landingTest("recordings are found in any standard layout, and errors suggest nearby ones", async () => {
   const data = tempDirectory();
   const inPlaces = async (...folders: readonly string[]): Promise<void> => {
     for (const folder of folders) await recordOn(systemDisk(`${data}/${folder}`), [singleNodeRun({ commands: 1 })]);
@@ -85,7 +86,7 @@ test("recordings are found in any standard layout, and errors suggest nearby one
   }
 });
 
-test("explain --at, --from and --to describe a time range", async () => {
+landingTest("explain --at, --from and --to describe a time range", async () => {
   await withLog(async (path) => {
     const told = async (...args: readonly string[]): Promise<readonly string[]> => {
       const { code, err, out } = await run("explain", path, ...args);
@@ -151,7 +152,7 @@ test("an ambiguous time of day needs a date, and undated recordings take seconds
   }, LOG.replaceAll(/"at":"[^"]*",/g, ""));
 });
 
-test("explain --client-error finds a request by its error message or log line", async () => {
+landingTest("explain --client-error finds a request by its error message or log line", async () => {
   await withLog(async (path) => {
     const found = '00:46:16.079 index 2: "SET k41 a". It was committed after 0 ms.';
     const byIndex = "00:46:16.079 index 2: a command of 9 bytes. It was committed after 0 ms.";

@@ -7,6 +7,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { elect, goTest, kv, staleVote } from "../../replay/message_log/tinykv_lines.ts";
 import { ROOT, run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -24,21 +25,26 @@ async function withFiles(
   await body(files.map((_, i) => `${folder}/${i + 1}.log`));
 }
 
-test("explain narrates the logged election, although the reducer would refuse its vote", () =>
-  withFiles([TESTS], async ([log]) => {
-    const { out } = await run("explain", log, "--run", "TestB", "--term", "2");
-    assertEquals(out.slice(out.indexOf("Leadership")).trimEnd().split("\n"), [
-      "Leadership",
-      "  Term 2",
-      "    Node 3 campaigns, with last entry 1/1 (line 33).",
-      "      Node 2 grants node 3 its vote (line 34).",
-      "    Node 3 acts as leader (line 35).",
-    ]);
-    assertStringIncludes((await run("explain", log, "--key", "x")).out, "announces that it is committed (line 32).");
-    assertStringIncludes((await run("explain", log, "--step", "2")).out, "RequestVote from 3, term 1");
-    const failures = [["--run", "TestC"], ["--ticket", "1"], ["--index", "9"], ["--term", "9"]];
-    for (const [i, args] of failures.entries()) assertEquals((await run("explain", log, ...args)).code, i < 2 ? 2 : 1);
-  }));
+landingTest(
+  "explain narrates the logged election, although the reducer would refuse its vote",
+  () =>
+    withFiles([TESTS], async ([log]) => {
+      const { out } = await run("explain", log, "--run", "TestB", "--term", "2");
+      assertEquals(out.slice(out.indexOf("Leadership")).trimEnd().split("\n"), [
+        "Leadership",
+        "  Term 2",
+        "    Node 3 campaigns, with last entry 1/1 (line 33).",
+        "      Node 2 grants node 3 its vote (line 34).",
+        "    Node 3 acts as leader (line 35).",
+      ]);
+      assertStringIncludes((await run("explain", log, "--key", "x")).out, "announces that it is committed (line 32).");
+      assertStringIncludes((await run("explain", log, "--step", "2")).out, "RequestVote from 3, term 1");
+      const failures = [["--run", "TestC"], ["--ticket", "1"], ["--index", "9"], ["--term", "9"]];
+      for (const [i, args] of failures.entries()) {
+        assertEquals((await run("explain", log, ...args)).code, i < 2 ? 2 : 1);
+      }
+    }),
+);
 
 test("explain and replay merge one file per node, and explain refuses two runs", async () => {
   const lines = staleVote([5, 5]);

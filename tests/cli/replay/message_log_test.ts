@@ -3,6 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { ROOT, run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -51,7 +52,7 @@ test("replay shows the replies and changes for each line of a handwritten log", 
   });
 });
 
-test("the commands take a directory of logs, or a pattern that the shell has not expanded", async () => {
+landingTest("the commands take a directory of logs, or a pattern that the shell has not expanded", async () => {
   await inFolder(async (folder, log) => {
     await Deno.remove(log);
     for (const [to, from] of [[1, 2], [2, 3]]) {
@@ -127,7 +128,7 @@ test("explain does not deny an entry to a node whose acknowledgement is in the l
   });
 });
 
-test("explain, diff, fork, shrink and export take a message log", async () => {
+landingTest("explain, diff, fork, shrink and export take a message log", async () => {
   await inFolder(async (folder, log) => {
     const explained = await run("explain", log);
     assertStringIncludes(explained.out, "Node 2 votes for it (received in step 4).");
@@ -152,7 +153,7 @@ test("explain, diff, fork, shrink and export take a message log", async () => {
   });
 });
 
-test("per-node logs are merged into one timeline", async () => {
+landingTest("per-node logs are merged into one timeline", async () => {
   await inFolder(async (folder) => {
     const own = (id: number): readonly string[] =>
       LOG.filter((line) => !line.includes(`"${id === 1 ? "to" : "node"}":${3 - id}`));
@@ -199,7 +200,7 @@ function utf16(text: string): Uint8Array<ArrayBuffer> {
 }
 
 for (const [how, save] of Object.entries(ENCODINGS)) {
-  test(`a message log and a recording that were saved ${how} are read as before`, async () => {
+  landingTest(`a message log and a recording that were saved ${how} are read as before`, async () => {
     await inFolder(async (folder, log) => {
       await run("export", log, "--out", `${folder}/all`);
       await Deno.writeTextFile(`${folder}/etcd.jsonl`, await etcd());

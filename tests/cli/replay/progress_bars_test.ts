@@ -7,6 +7,7 @@ import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { type Drawn, DrawnBars } from "../terminal/drawn_bars.ts";
 import { type CommandResult, inFolder, runWith } from "./command_line.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -39,7 +40,7 @@ function progressValues(drawn: readonly Drawn[]): readonly number[] {
   return drawn.flatMap((one) => "done" in one ? [one.done] : []);
 }
 
-test("diff shows one bar for reading both recordings and for comparing them", async () => {
+landingTest("diff shows one bar for reading both recordings and for comparing them", async () => {
   await withLongRecordings(async (folder, bytes) => {
     const path = `${folder}/long/1.jsonl`;
     const { bars: { drawn, started }, ran } = await runOnTerminal("diff", path, path);
@@ -55,7 +56,7 @@ test("diff shows one bar for reading both recordings and for comparing them", as
   });
 });
 
-test("diff shows the comparison of two versions as well", async () => {
+landingTest("diff shows the comparison of two versions as well", async () => {
   await withLongRecordings(async (folder, bytes) => {
     const { bars, ran } = await runOnTerminal("diff", `${folder}/long`, "--with", `${folder}/second_vote.js`);
     assertEquals(ran.code, 0);
@@ -69,7 +70,7 @@ test("diff shows the comparison of two versions as well", async () => {
   });
 });
 
-test("fork shows progress for reading and then for simulating", async () => {
+landingTest("fork shows progress for reading and then for simulating", async () => {
   await withLongRecordings(async (folder) => {
     const one = await runOnTerminal("fork", `${folder}/long/1.jsonl`, "--at", "20", "--out", `${folder}/one.jsonl`);
     const last = one.bars.drawn.findLast((drawn) => drawn.what === "start");
@@ -97,7 +98,7 @@ test("shrink shows its attempts", async () => {
   });
 });
 
-test("export shows progress unless it prints to the terminal", async () => {
+landingTest("export shows progress unless it prints to the terminal", async () => {
   await withLongRecordings(async (folder, bytes) => {
     const path = `${folder}/long`;
     const { bars, ran } = await runOnTerminal("export", path, "--out", `${folder}/copies`);
@@ -113,7 +114,7 @@ test("export shows progress unless it prints to the terminal", async () => {
   });
 });
 
-test("a progress bar is removed when the work fails", async () => {
+landingTest("a progress bar is removed when the work fails", async () => {
   await withLongRecordings(async (folder) => {
     const [sound, cut] = [`${folder}/long/1.jsonl`, `${folder}/long/2.jsonl`];
     const text = await Deno.readTextFile(sound);

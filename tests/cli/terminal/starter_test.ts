@@ -1,6 +1,6 @@
 /** A program shuts down when its supervising process exits. */
 import { assertEquals } from "@std/assert";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 
@@ -10,7 +10,7 @@ const PROGRAM = `${import.meta.dirname}/until_told.ts`;
 const COMMANDS = ["exec", "start", "run"];
 
 for (const npm_command of COMMANDS) {
-  longTest(
+  landingTest(
     `SIGTERM to npm also ends what it has started with ${npm_command}`,
     () =>
       inFolder(async (folder) => {

@@ -4,11 +4,11 @@ import { type Feature, FEATURE_VERSIONS, supports } from "../../../effects/runti
 import type { ClusterMember } from "../../../effects/runtime/replicate/mod.ts";
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { Counter } from "../../runtime/node/counter.ts";
 import { Pods } from "../../runtime/node/forming/pods.ts";
-import { RELEASES } from "../releases.ts";
+import { PREVIOUS_RELEASE, RELEASES } from "../releases.ts";
 import { versionAfterLostDisk } from "./lost_disk.ts";
 import { startCounters } from "./members.ts";
 import { IDS, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
@@ -17,24 +17,27 @@ import { isUsed } from "./scenarios.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
 for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
-  longTest(`the release ${commit} shares a cluster with the current code`, async (t) => {
-    const directory = tempDirectory();
-    const old = await loadRelease(commit, version, directory);
-    for (const feature of Object.keys(FEATURE_VERSIONS) as Feature[]) {
-      await t.step(feature, async () => {
-        const used = [await isUsed(feature, old, 1), await isUsed(feature, old, OLD)];
-        assertEquals(used.includes(true), supports(version, feature), "whether the feature was used");
+  (commit === PREVIOUS_RELEASE ? landingTest : releaseTest)(
+    `the release ${commit} shares a cluster with the current code`,
+    async (t) => {
+      const directory = tempDirectory();
+      const old = await loadRelease(commit, version, directory);
+      for (const feature of Object.keys(FEATURE_VERSIONS) as Feature[]) {
+        await t.step(feature, async () => {
+          const used = [await isUsed(feature, old, 1), await isUsed(feature, old, OLD)];
+          assertEquals(used.includes(true), supports(version, feature), "whether the feature was used");
+        });
+      }
+      await t.step("over TCP", () => shareOverTcp(old));
+      await t.step("membership changes", () => changeMembers(old));
+      await t.step("a store gains a job", () => gainJob(old));
+      await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
+      if (supports(version, "ephemeralMembers")) await t.step("a deploy of ephemeral members", () => deployFrom(old));
+      await t.step("the old member loses its disk", async () => {
+        assertEquals(await versionAfterLostDisk(old), version);
       });
-    }
-    await t.step("over TCP", () => shareOverTcp(old));
-    await t.step("membership changes", () => changeMembers(old));
-    await t.step("a store gains a job", () => gainJob(old));
-    await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
-    if (supports(version, "ephemeralMembers")) await t.step("a deploy of ephemeral members", () => deployFrom(old));
-    await t.step("the old member loses its disk", async () => {
-      assertEquals(await versionAfterLostDisk(old), version);
-    });
-  });
+    },
+  );
 }
 
 /** An older leader confirms no change, which must neither fail the call nor delay it until its deadline. */

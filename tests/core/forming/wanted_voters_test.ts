@@ -8,6 +8,7 @@ import {
 } from "../../../core/forming/wanted_voters.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /**
  * One word for each member, with ids from 1. Node 1 leads. `E`, `Y` and `P` are established, young and permanent voters,
@@ -112,7 +113,7 @@ Deno.test("wanted voters: the leader keeps its vote, and so does everybody besid
   assertEquals(wantedIds({ ...clusterOf("E> E> E>"), leader: 2 }), "2");
 });
 
-Deno.test("wanted voters: random clusters keep both guarantees, and come to rest", () => {
+landingTest("wanted voters: random clusters keep both guarantees, and come to rest", () => {
   const random = seededRandom(1);
   const pick = (options: string): string => options[Math.floor(random.next() * options.length)].trim();
   const isMajority = (voters: readonly MemberFacts[], counts: (voter: MemberFacts) => boolean): boolean =>

@@ -11,11 +11,12 @@ import { nodesOfEachRole, ROLES } from "./pool.ts";
 import { assertAlways, budget } from "./run.ts";
 import { anySchedule } from "./schedule.ts";
 import { World } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const NODES = nodesOfEachRole(60);
 
 describe("The same messages lead to the same states and outboxes", () => {
-  it("when each node replays copies of its messages", () => {
+  it("when each node replays copies of its messages", LANDING, () => {
     assertAlways(anySchedule(60), budget(150), (setup, actions) => {
       const lives: Life[] = [];
       const world = new World(setup, [recording(lives)]);
@@ -54,7 +55,7 @@ describe("step() in every role", () => {
     });
   }
 
-  it("handles message sequences from arbitrary senders", () => {
+  it("handles message sequences from arbitrary senders", LANDING, () => {
     assertAnswered(fc.array(plausibleMessages(), { maxLength: 8 }), 10000);
   });
 

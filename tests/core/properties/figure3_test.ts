@@ -7,8 +7,13 @@ import { describe, it } from "@std/testing/bdd";
 import { assertEverythingHappened, countEvents, type EventCounts } from "./event_counts.ts";
 import { assertHolds, budget } from "./run.ts";
 import { PROFILES, schedules } from "./schedule.ts";
+import { LANDING } from "../../support/tiers.ts";
 
-describe("The properties of Figure 3 and all other invariants hold after every step", () => {
+Deno.test("The properties of Figure 3 hold in two schedules of each profile", () => {
+  for (const profile of PROFILES) assertHolds(schedules(profile, 120), { seed: 1, runs: 2 }, []);
+});
+
+describe("The properties of Figure 3 and all other invariants hold after every step", LANDING, () => {
   const counts: EventCounts = new Map();
   for (const profile of PROFILES) {
     it(`in schedules of ${profile.name}`, () => {

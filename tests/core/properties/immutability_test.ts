@@ -14,8 +14,9 @@ import { PLAIN, type Setup } from "./setup.ts";
 import { World } from "./world.ts";
 import { times } from "../../support/times.ts";
 import type { Reducer } from "../cluster/cluster.ts";
+import { LANDING } from "../../support/tiers.ts";
 
-describe("A run whose nodes, messages and outboxes are all frozen", () => {
+describe("A run whose nodes, messages and outboxes are all frozen", LANDING, () => {
   it("equals the unfrozen run", () => {
     assertAlways(anySchedule(60), budget(150), (setup, actions) => {
       assertEquals(resultsOf(setup, actions, frozen), resultsOf(setup, actions, step));
@@ -40,7 +41,7 @@ describe("A run whose nodes, messages and outboxes are all frozen", () => {
   }
 });
 
-describe("Old states of a long run stay unchanged", () => {
+describe("Old states of a long run stay unchanged", LANDING, () => {
   it("after later steps and forks", () => {
     const kept = longRun({ ...PLAIN, spare: 2, options: { electionTick: 3, maxSizePerMsg: 40 } }, times(30, 6));
     assert(kept.length > times(4000, 600), `a long run has more than ${kept.length} states`);

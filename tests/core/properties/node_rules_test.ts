@@ -7,6 +7,7 @@ import type { Check } from "./check.ts";
 import { assertAlways, budget, run } from "./run.ts";
 import { NODE_PROFILES, schedules } from "./schedule.ts";
 import { nodeSetups } from "./setups.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** Checks that reads without a round see every commit, and notes which rules were used. */
 function observer(seen: Set<string>): Check {
@@ -28,7 +29,7 @@ function observer(seen: Set<string>): Check {
   };
 }
 
-describe("With the rules of a running node, all invariants hold after every step", () => {
+describe("With the rules of a running node, all invariants hold after every step", LANDING, () => {
   const seen = new Set<string>();
   for (const profile of NODE_PROFILES) {
     it(`in schedules of ${profile.name}`, () => {

@@ -12,6 +12,7 @@ import { isPeerType, MESSAGE_TYPES } from "../../../effects/runtime/wire/message
 import { arbitraries, BROKEN, HUGE } from "./messages.ts";
 import { nodesOfEachRole } from "./pool.ts";
 import { budget } from "./run.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 interface Stepped {
   readonly before: Node;
@@ -70,7 +71,7 @@ const NEWER = [
 
 const NODES = nodesOfEachRole(60);
 
-describe("Whatever a peer sends, a node", () => {
+describe("Whatever a peer sends, a node", LANDING, () => {
   for (const [name, check] of Object.entries(GUARANTEES)) {
     it(name, () => {
       const { seed, runs } = budget(20_000, 2_000);

@@ -11,10 +11,11 @@ import { NODE_PROFILES, schedules } from "./schedule.ts";
 import { maskOf, Scenario } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";
 import { nodeSetups } from "./setups.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 describe("With the rules of a running node, a healthy quorum serves after healing the network", () => {
   for (const profile of NODE_PROFILES) {
-    it(`from every state in schedules of ${profile.name}`, () => {
+    it(`from every state in schedules of ${profile.name}`, LANDING, () => {
       assertAlways(
         schedules(profile, 60),
         budget(60, 3),
@@ -38,7 +39,7 @@ describe("With the rules of a running node, a healthy quorum serves after healin
     ], [progressFromEveryState()]);
   }
 
-  it("wherever the leader crashes while it is being replaced", () => {
+  it("wherever the leader crashes while it is being replaced", LANDING, () => {
     for (let rounds = 0; rounds < 12; rounds++) replace(true, rounds, [{ type: "crash", node: 1, restart: false }]);
   });
 

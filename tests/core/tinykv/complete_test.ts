@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 import { isGranted } from "../../support/permissions.ts";
 
@@ -114,7 +114,7 @@ describe("The TinyKV port", { ignore: !isGranted("read") }, () => {
   });
 });
 
-longTest("`deno task test:2aa` passes the 26 election tests under their 2AA names, and can select one", async () => {
+landingTest("`deno task test:2aa` passes the 26 election tests under their 2AA names, and can select one", async () => {
   const passed = async (...args: string[]) => {
     const { code, stdout } = await runDeno(["task", "test:2aa", ...args], {
       cwd: new URL("../../../", import.meta.url),

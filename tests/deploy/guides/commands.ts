@@ -1,4 +1,4 @@
-// The commands that `deno task test:deploy` takes from the guides. A long test checks that each of them still exists.
+// The commands that `deno task test:deploy` takes from the guides. A test checks that each of them still exists.
 
 /** For each command, its page and a string that only its code block or code span contains. */
 const SOURCES = {

@@ -2,27 +2,27 @@
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { right } from "../../support/either.ts";
-import { longTest, runsLongTests } from "../../support/long.ts";
+import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
 import { run } from "../redis/real_clients.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 
 const UNSHARE = ["--map-root-user", "--mount"];
 
-const canMount: boolean = runsLongTests &&
+const canMount: boolean = runsReleaseTests &&
   await run("unshare", [...UNSHARE, "mount", "-t", "tmpfs", "volume", "/tmp"]).then(
     ({ code }) => code === 0,
     () => false,
   );
 
-if (runsLongTests && !canMount) {
+if (runsReleaseTests && !canMount) {
   console.error(
     "WARNING: the tests on full volumes are skipped, because `unshare --map-root-user --mount` fails here.",
   );
 }
 
-/** Registers a long test that mounts a volume. */
-export const volumeTest = canMount ? longTest : Deno.test.ignore;
+/** Registers a release test that mounts a volume. */
+export const volumeTest = canMount ? releaseTest : Deno.test.ignore;
 
 /** Runs a Deno program whose first argument is a tmpfs of `mib`, and returns its output. */
 export async function runOnSmallVolume(mib: number, program: URL, ...args: readonly string[]): Promise<string> {

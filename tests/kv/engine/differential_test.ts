@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { times } from "../../support/times.ts";
 import { hasRedis, withBothServers } from "../redis/real_clients.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
+import { LANDING, RELEASE } from "../../support/tiers.ts";
 
 type Ask = (...words: string[]) => Promise<string>;
 
@@ -45,24 +46,28 @@ function specified(words: string[]): string[] {
   return words;
 }
 
-describe("compared with redis-server", { ignore: !await hasRedis() }, () => {
+describe("compared with redis-server", { ...LANDING, ignore: !await hasRedis() }, () => {
   for (let seed = 1; seed <= times(24, 1); seed++) {
-    it(`every data command has the same reply and effect (seed ${seed})`, () =>
-      withBothServers(async (ours, redis) => {
-        const requests = new RandomRequests(seed);
-        const compare = async (words: string[], mode = "alone", context = words): Promise<void> => {
-          const [actual, expected] = await Promise.all([ours, redis].map((ask) => MODES[mode](ask, words)));
-          assertEquals(normalized(words, actual), normalized(words, expected), `${JSON.stringify(context)} ${mode}`);
-        };
-        for (const ask of [ours, redis]) await ask("HELLO", `${2 + seed % 2}`);
-        for (const command of KEYED_COMMANDS) {
-          for (const mode of Object.keys(MODES)) {
-            await compare(requests.filler(command));
-            await compare(specified(requests.request(command)), mode);
+    it(
+      `every data command has the same reply and effect (seed ${seed})`,
+      RELEASE,
+      () =>
+        withBothServers(async (ours, redis) => {
+          const requests = new RandomRequests(seed);
+          const compare = async (words: string[], mode = "alone", context = words): Promise<void> => {
+            const [actual, expected] = await Promise.all([ours, redis].map((ask) => MODES[mode](ask, words)));
+            assertEquals(normalized(words, actual), normalized(words, expected), `${JSON.stringify(context)} ${mode}`);
+          };
+          for (const ask of [ours, redis]) await ask("HELLO", `${2 + seed % 2}`);
+          for (const command of KEYED_COMMANDS) {
+            for (const mode of Object.keys(MODES)) {
+              await compare(requests.filler(command));
+              await compare(specified(requests.request(command)), mode);
+            }
+            if (command.isWrite) await compare(["EVAL", DUMP, "0"], "alone", ["the keys after", command.name]);
           }
-          if (command.isWrite) await compare(["EVAL", DUMP, "0"], "alone", ["the keys after", command.name]);
-        }
-      }));
+        }),
+    );
   }
 
   it("every data command has the same arity and key positions", () =>

@@ -13,6 +13,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
 import { callOf, plain, Replica, type Words } from "./replica.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const TOO_LONG = "('x'):rep(1e9)";
@@ -72,7 +73,7 @@ describe("a request beyond a limit", () => {
 });
 
 describe("a large collection", () => {
-  it("is accessed through a few pages, and deleted in bounded steps", async () => {
+  it("is accessed through a few pages, and deleted in bounded steps", LANDING, async () => {
     const replica = new Replica();
     const { store } = replica;
     await replica.call(callOf(["zadd", "z", ...numbers(10_000).flatMap((i) => [i, i])]));
@@ -191,7 +192,7 @@ describe("the engine", () => {
     }, [6n]]);
   });
 
-  it("never throws on malformed requests or corrupt entries", async () => {
+  it("never throws on malformed requests or corrupt entries", LANDING, async () => {
     const [replica, requests, random] = [new Replica(), new RandomRequests(3), seededRandom(3)];
     const odd = [
       "",

@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import type { ClusterLimits, KvCommand } from "../../../effects/kv/mod.ts";
 import { callOf, plain, Replica, type Words } from "./replica.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const MIB = 1 << 20;
 const cf = "default";
@@ -74,13 +75,13 @@ describe("the memory limit", () => {
     });
   }
 
-  it("does not add up what a script has read and dropped", async () => {
+  it("does not add up what a script has read and dropped", LANDING, async () => {
     const replica = await withMemory(MIB, ...data);
     assertEquals(await replica.ask("eval", "for i = 1, 2000 do redis.call('sismember', 'set', i) end return 1", 0), 1);
     assertEquals(await replica.ask("lpos", "list", "missing"), null);
   });
 
-  it("is shared by the calls of one entry, but leaves room for small ones", async () => {
+  it("is shared by the calls of one entry, but leaves room for small ones", LANDING, async () => {
     const replica = await withMemory(2 * MIB, ...data);
     const copies = [callOf(["copy", "wide", "a"]), callOf(["copy", "wide", "b"])];
     const [first, second, small] = (await replica.call(...copies, callOf(["lpush", "c", 1]))).map(plain);
@@ -104,7 +105,7 @@ describe("the memory limit", () => {
     assertEquals(await replica.ask("dbsize"), 0);
   });
 
-  it("stops a request at the same point whatever a replica has cached", async () => {
+  it("stops a request at the same point whatever a replica has cached", LANDING, async () => {
     const script = "for i = 1, ARGV[1] do redis.call('sadd', 'set', 'm' .. i) redis.call('lindex', 'list', i) end";
     const [warm, cold] = [await withMemory(MIB, data[0]), await withMemory(MIB, data[0])];
     const outcomes = new Set<unknown>();
@@ -130,7 +131,7 @@ describe("the instruction limit", () => {
 });
 
 describe("bulk commands", () => {
-  it("give the same collections by pages as by elements, and those can be changed", async () => {
+  it("give the same collections by pages as by elements, and those can be changed", LANDING, async () => {
     const long = (i: number): string => `${i}`.padEnd(i % 50 === 0 ? 3_000 : 0, "x");
     const requests: readonly Words[] = [
       ["rpush", "l", ...numbers(1_500)],

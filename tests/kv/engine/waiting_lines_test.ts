@@ -2,8 +2,9 @@ import { assertEquals } from "@std/assert";
 import { MAX_TICKETS } from "../../../effects/kv/engine/waiting_lines.ts";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import { callOf, Replica, type Words } from "./replica.ts";
+import { landingTest } from "../../support/tiers.ts";
 
-Deno.test("abandoned tickets are dropped at the limit, and a queue in use keeps its order", async () => {
+landingTest("abandoned tickets are dropped at the limit, and a queue in use keeps its order", async () => {
   const replica = new Replica();
   const block = (ticket: string, keys: Words) => replica.call({ ...callOf(["blpop", ...keys, 0]), ticket });
   const nextAt = async (key: string, ticket: string): Promise<readonly string[] | undefined> => {

@@ -5,7 +5,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp
 import { buffer } from "node:stream/consumers";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { listenHttp } from "../../../effects/runtime/http/listeners.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { connect, readAnswer, serverTest, withServer } from "./client.ts";
@@ -90,7 +90,7 @@ test("closeIdle() leaves a busy HTTP/2 connection open", () =>
       assertEquals(await write, 204);
     })));
 
-longTest(
+releaseTest(
   "close() waits for the buffered end of an HTTP/2 download",
   () =>
     withServer({}, async ({ ask, server, url }) => {
@@ -109,7 +109,7 @@ longTest(
     }),
 );
 
-longTest(
+releaseTest(
   "a request that waits for the node keeps its connection after stalled clients would lose theirs",
   () =>
     withServer({}, async ({ ask, node, server }) => {

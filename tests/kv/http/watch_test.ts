@@ -5,10 +5,10 @@ import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts"
 import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { right } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { startThree } from "../cluster.ts";
 import { assertProblem, serverTest, type Subject } from "./client.ts";
 import { servedKv } from "../../runtime/status/served_kv.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const bytes = (text: string): Bytes => new TextEncoder().encode(text);
 const TIME = 1_767_225_600_000;
@@ -124,7 +124,7 @@ serverTest("invalid watches and watches beyond the limit are rejected", async (s
   assertEquals(status, 200);
 }, { limits: { maxWatchers: 1 } });
 
-testsThatNeed("net")(
+landingTest(
   "a watch resumes on another node without gaps or duplicates",
   async () => {
     const nodes = (await startThree()).map((node) => ({
@@ -149,7 +149,7 @@ testsThatNeed("net")(
   },
 );
 
-testsThatNeed("net")("every node reports an expiry once, under the same event id", async () => {
+landingTest("every node reports an expiry once, under the same event id", async () => {
   await using kv = await servedKv();
   const { headers } = kv;
   const store = async (path: string) =>

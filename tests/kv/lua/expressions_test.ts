@@ -2,8 +2,9 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { hasRedis, withBothServers } from "../redis/real_clients.ts";
+import { RELEASE } from "../../support/tiers.ts";
 
-describe("Lua compared with redis-server", { ignore: !await hasRedis() }, () => {
+describe("Lua compared with redis-server", { ...RELEASE, ignore: !await hasRedis() }, () => {
   it("gives the same results and errors", () =>
     withBothServers(async (ours, redis) => {
       const scripts = await Deno.readTextFile(new URL("expressions.txt", import.meta.url));

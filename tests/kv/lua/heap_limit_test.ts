@@ -1,7 +1,7 @@
 // Every replica runs a script, and runs it again after a restart. So its memory limit must end it before the heap is full.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { COMPILED_BYTES } from "../../../effects/kv/lua/meter.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 import { DENSE_SHAPES } from "./dense_sources.ts";
 
@@ -23,7 +23,7 @@ const SOURCES = {
 };
 
 for (const [name, source] of Object.entries(SOURCES)) {
-  longTest(`a script that keeps compiling ${name} ends at its memory limit`, async () => {
+  releaseTest(`a script that keeps compiling ${name} ends at its memory limit`, async () => {
     const script = `local t = {} for i = 1, 1e9 do t[i] = assert(loadstring(${source})) end`;
     const { stderr, stdout } = await runProcess(Deno.execPath(), ["eval", FLAGS, PROGRAM, script]);
     assertStringIncludes(stdout, "more than 64 MiB of memory", stderr);
@@ -49,7 +49,7 @@ async function measure<A>(body: string): Promise<A> {
   return JSON.parse(stdout);
 }
 
-longTest("compiled source of every shape takes less than its charge, and little of that on the heap", async () => {
+releaseTest("compiled source of every shape takes less than its charge, and little of that on the heap", async () => {
   const bytes = 40_000;
   const sizes = await measure<Record<string, { heap: number; total: number; estimate: number }>>(`
     const [lua, sizes, kept] = [await Interpreter.load(), {}, []];
@@ -72,7 +72,7 @@ longTest("compiled source of every shape takes less than its charge, and little 
   }
 });
 
-longTest("the cache of compiled scripts stays within 16 MiB", async () => {
+releaseTest("the cache of compiled scripts stays within 16 MiB", async () => {
   const peaks = await measure<Record<string, number>>(`
     function load(name, source) {
       return compile(name, new TextEncoder().encode(source));

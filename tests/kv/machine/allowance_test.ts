@@ -10,6 +10,7 @@ import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { apply, collect, joined, streamOf } from "../store/kv_support.ts";
 import { RANDOM_COMMANDS, randomWrites } from "./random_writes.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NOTHING: DiskAllowance = { growthBytes: 0, smallGrowthBytes: 0, prepaidBytes: 0, writeBytes: 1 << 20 };
 
@@ -67,7 +68,7 @@ Deno.test("the random requests cover every write command", () => {
   assertEquals(missing.map(({ name }) => name).sort(), [...notSentByClients, "evalsha", "flushall", "flushdb"].sort());
 });
 
-Deno.test("random calls add no more than their allowance, and a restored replica decides alike", async () => {
+landingTest("random calls add no more than their allowance, and a restored replica decides alike", async () => {
   for (let seed = 1; seed <= times(20, 1); seed++) {
     const [first, second] = [new Replica(), new Replica()];
     const next = randomWrites(seededRandom(seed), 50);

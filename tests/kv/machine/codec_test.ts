@@ -11,6 +11,7 @@ import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";
 import { anyCommand, cas, del, record, set } from "../store/kv_support.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const anyPlainReply = fc.oneof(
   record({
@@ -99,7 +100,7 @@ const GOLDEN_REPLIES: readonly (readonly [string, KvReply])[] = [
   ["04312e35", { type: "Value", value: bytes("1.5") }],
 ];
 
-Deno.test("the codec of commands", async (t) => {
+landingTest("the codec of commands", async (t) => {
   await t.step("round-trips", () => assertRoundTrip(kvCommandCodec, anyCommand));
 
   await t.step("matches the golden bytes", () => assertGolden(kvCommandCodec, GOLDEN_COMMANDS));
@@ -174,7 +175,7 @@ Deno.test("the codec of commands", async (t) => {
   );
 });
 
-Deno.test("the codec of replies", async (t) => {
+landingTest("the codec of replies", async (t) => {
   await t.step("round-trips", () => assertRoundTrip(kvReplyCodec, anyReply));
 
   await t.step("matches the golden bytes", () => assertGolden(kvReplyCodec, GOLDEN_REPLIES));

@@ -3,9 +3,9 @@ import { assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type KvCommand, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";
 import { bytes } from "../../support/bytes.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { apply, collect, countOf, del, type KvMachine, pairsOf, set, streamOf, valuesOf } from "../store/kv_support.ts";
 import { withSqlite } from "../store/sqlite_support.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** More keys than one sweep deletes. */
 const MANY = 5_000;
@@ -56,9 +56,9 @@ async function removesAll(store: KvStore): Promise<void> {
   assertEquals([expired[0].length, expired[1], expired[2]], [MANY - 2, [`${MANY - 1}`], []]);
 }
 
-Deno.test("expired keys vanish at once and are deleted incrementally (memory)", () => removesAll(memoryStore()));
+landingTest("expired keys vanish at once and are deleted incrementally (memory)", () => removesAll(memoryStore()));
 
-testsThatNeed("read", "write")(
+landingTest(
   "expired keys vanish at once and are deleted incrementally (SQLite)",
   () => withSqlite({ layerBytes: 20_000 }, removesAll),
 );

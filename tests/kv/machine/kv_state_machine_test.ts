@@ -7,6 +7,7 @@ import { type KvCommand, type KvReply, kvStateMachine, type KvStore, memoryStore
 import type { SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
 import { apply, cas, countOf, del, type KvMachine, pairsOf, set, valuesOf } from "../store/kv_support.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("SET", async (t) => {
   await t.step("overwrites an existing value", async () => {
@@ -179,7 +180,7 @@ Deno.test("Scan", async (t) => {
   });
 });
 
-Deno.test("the state machine", async (t) => {
+landingTest("the state machine", async (t) => {
   await t.step("keeps the families apart", async () => {
     const machine = kvStateMachine(memoryStore());
     await apply(machine, 1, [set("k", "1"), set("k", "2", "lock"), set("k", "3", "write"), del("k", "lock")]);

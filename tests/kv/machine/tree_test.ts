@@ -9,8 +9,9 @@ import { Tree } from "../../../effects/kv/machine/tree.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
+import { LANDING } from "../../support/tiers.ts";
 
-describe("Tree", () => {
+describe("Tree", LANDING, () => {
   for (const isKeyed of [true, false]) {
     it(`matches an array through rollbacks and reloads, and leaks no page (by ${isKeyed ? "key" : "rank"})`, () => {
       const [store, journal, random] = [memoryStore(), new Journal(), seededRandom(1)];

@@ -13,6 +13,7 @@ import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../support/either.ts";
 import { Cluster, withCluster } from "../../runtime/node/cluster.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** Copies a node's newest snapshot to `path` on another disk, as `backup` does over HTTP. */
 async function backUp(cluster: Cluster, id: number, disk: MemoryDisk, path: string): Promise<void> {
@@ -29,7 +30,7 @@ function backupOn(disk: MemoryDisk, path: string): Backup {
   return right(openBackup(disk, path, systemClock));
 }
 
-Deno.test("a restored cluster has every write acknowledged before the backup", async () => {
+landingTest("a restored cluster has every write acknowledged before the backup", async () => {
   const disk = memoryDisk();
   await withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
@@ -123,7 +124,7 @@ async function recover(cluster: Cluster, storage: Storage): Promise<RecoveryPlan
   return plan;
 }
 
-Deno.test("after a lost majority, one node recovers and new members can join", async () => {
+landingTest("after a lost majority, one node recovers and new members can join", async () => {
   const cluster = await Cluster.started(5);
   const leader = await cluster.leader();
   for (let by = 1; by <= 10; by++) right(await cluster.waitFor(leader.propose(by)));
@@ -156,7 +157,7 @@ Deno.test("an empty directory cannot be recovered", async () => {
   assertEquals(opened.found.identity, O.none);
 });
 
-Deno.test("no write fails during a rolling restart", async () => {
+landingTest("no write fails during a rolling restart", async () => {
   await withCluster(3, {}, async (cluster) => {
     await cluster.leader();
     let written = 0;

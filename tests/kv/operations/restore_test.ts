@@ -11,6 +11,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../support/either.ts";
 import { soundBackup } from "./sound_backup.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const MEMBERS = new Map([[1, "a:1"], [2, "b:2"]]);
 
@@ -28,7 +29,7 @@ function restoreOnto(disk: MemoryDisk, backup = backupOn(memoryDisk())): ReturnT
   return restoreBackup(backup, fileStorage("data", { disk }), { id: 1, members: MEMBERS, random: seededRandom(1) })();
 }
 
-Deno.test("a restore is atomic at every crash point", async () => {
+landingTest("a restore is atomic at every crash point", async () => {
   const [refused, empty, complete] = [new Set<string>(), new Set<number>(), new Set<number>()];
   for (let seed = 1; seed <= 5; seed++) {
     const random = seededRandom(seed);

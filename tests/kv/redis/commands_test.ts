@@ -14,6 +14,7 @@ import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts"
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
 import { FakeNode } from "../fake_node.ts";
 import { CLUE, request, TestClient, turn } from "./test_client.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** An array of bulk strings in RESP. */
 function texts(...items: readonly string[]): string {
@@ -209,7 +210,7 @@ const SECRET = { password: () => O.some("sesame") };
 const NO_AUTH = "-NOAUTH Authentication required.\r\n";
 const WRONG = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
 
-Deno.test("with a password, almost every command requires AUTH", async () => {
+landingTest("with a password, almost every command requires AUTH", async () => {
   const free = ["auth", "hello", "quit", "reset"];
   for (const { name, arity, subcommands } of allCommands().all) {
     if (free.includes(name)) continue;
@@ -334,7 +335,7 @@ Deno.test("newer commands are refused until every member supports them", async (
   assertEquals(await redis.ask("MSETNX k v"), ":1\r\n");
 });
 
-Deno.test("expired keys that are not yet deleted do not hide later keys", async () => {
+landingTest("expired keys that are not yet deleted do not hide later keys", async () => {
   const redis = new TestClient();
   const keys = Array.from({ length: 3_000 }, (_, i) => `k${i}`);
   redis.send(keys.map((key) => request("SET", key, "v", "PX", "10")).join("") + request("SET", "z", "v"));
@@ -371,7 +372,7 @@ Deno.test("TIME returns seconds and microseconds", async () => {
   assertEquals(await redis.ask("TIME"), texts("12", "345000"));
 });
 
-Deno.test("LCS rejects inputs that are too long", async () => {
+landingTest("LCS rejects inputs that are too long", async () => {
   const redis = new TestClient();
   await redis.ask(`MSET a ${"x".repeat(2_048)} b ${"x".repeat(2_048)} c ${"x".repeat(2_049)}`);
   assertEquals(await redis.ask("LCS a b LEN"), ":2048\r\n");

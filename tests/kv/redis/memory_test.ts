@@ -7,6 +7,7 @@ import { shareBudget } from "../../../effects/kv/share_budget.ts";
 import { right } from "../../support/either.ts";
 import { callOf } from "../engine/replica.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const MIB = 1 << 20;
 const partialSet = (bytes: number): string => `*3\n$3\nSET\n$1\nk\n$${bytes}\n${"v".repeat(bytes - 1)}`;
@@ -139,7 +140,7 @@ describe("while requests take too much memory", () => {
     await setup.server.close();
   });
 
-  it("many connections with medium requests read little more than the limit, and all are served", async () => {
+  it("many connections with medium requests read little more than the limit, and all are served", LANDING, async () => {
     const setup = new Setup({ limits: { maxPendingBytes: 100_000 } });
     const clients = [];
     for (let i = 0; i < 50; i++) clients.push(await setup.connect());

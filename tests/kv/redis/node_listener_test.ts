@@ -3,7 +3,7 @@ import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@
 import { Acceptor, NodeListener } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { left, right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { makeAuthority, makeCertificate } from "../../runtime/transport/certificates.ts";
 import { FakeNode } from "../fake_node.ts";
@@ -72,7 +72,7 @@ async function tlsPair() {
   return { client, socket };
 }
 
-longTest("a TLS client cannot send much more than the server reads, and its end is noticed", async () => {
+releaseTest("a TLS client cannot send much more than the server reads, and its end is noticed", async () => {
   const { client, socket } = await tlsPair();
   const [chunk, into, total] = [new Uint8Array(1 << 20), new Uint8Array(65_536), 96 << 20];
   let [sent, received] = [0, 0];
@@ -97,7 +97,7 @@ longTest("a TLS client cannot send much more than the server reads, and its end 
   }
 });
 
-longTest("a write fails if the TLS client disconnects before it has been sent", async () => {
+landingTest("a write fails if the TLS client disconnects before it has been sent", async () => {
   const { client, socket } = await tlsPair();
   const writing = socket.write(new Uint8Array(64 << 20));
   await client.read(new Uint8Array(1));

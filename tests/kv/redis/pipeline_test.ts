@@ -8,6 +8,7 @@ import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import type { KvQuery } from "../../../effects/kv/machine/query.ts";
 import { rejection } from "../fake_node.ts";
 import { bytes, characters, CLUE, MemoryLogger, request, TestClient, turn } from "./test_client.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A summary of the node's proposals and queries. */
 function asked(redis: TestClient): string {
@@ -228,7 +229,7 @@ Deno.test("RequestHandler respects maxUnwrittenBytes", async () => {
   assertEquals((await redis.replies()).length, 200 + "$200\r\n\r\n".length + ":1\r\n".length); // INCR runs once the first reply is consumed.
 });
 
-Deno.test("RequestHandler keeps replies in order on a connection that is never idle", async () => {
+landingTest("RequestHandler keeps replies in order on a connection that is never idle", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   let received = "";

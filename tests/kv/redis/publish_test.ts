@@ -3,12 +3,12 @@ import { assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { respServer } from "../../../effects/kv/redis/mod.ts";
 import { right } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { startThree } from "../cluster.ts";
 import { rejection } from "../fake_node.ts";
 import { readReply } from "./real_clients.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 import { bytes, request, TestClient } from "./test_client.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("channel and pattern subscribers receive messages", async () => {
   const setup = new Setup();
@@ -162,7 +162,7 @@ Deno.test("subscribers receive key events", async () => {
   await setup.server.close();
 });
 
-Deno.test("a subscriber that does not read is disconnected at the limit, and one that reads is not", async () => {
+landingTest("a subscriber that does not read is disconnected at the limit, and one that reads is not", async () => {
   const setup = new Setup({ limits: { maxUnreadBytes: 300_000 } });
   const [stuck, reader, publisher] = [await setup.connect(), await setup.connect(), await setup.connect()];
   await ask(stuck, "SUBSCRIBE a\n");
@@ -201,7 +201,7 @@ Deno.test("PUBLISH is refused until every member supports it", async () => {
   assertMatch(await redis.ask("PUBLISH a 1"), /^-ERR a member may run a release/);
 });
 
-testsThatNeed("net")(
+landingTest(
   "every node delivers messages and expiry events once and in order",
   async () => {
     const nodes = await startThree();

@@ -1,6 +1,6 @@
 // Runs redis-server and its tools (Debian packages redis-server and redis-tools).
 import { freeAddresses } from "../../support/ports.ts";
-import { runsLongTests } from "../../support/long.ts";
+import { LANDING, runsLongTests } from "../../support/tiers.ts";
 import { respServer } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { FakeNode } from "../fake_node.ts";
@@ -13,13 +13,13 @@ export interface ProgramResult {
   readonly out: string;
 }
 
-/** Defines a long test that is ignored unless `program` from Redis 7.0 is installed. */
+/** Defines a landing test that is ignored unless `program` from Redis 7.0 is installed. */
 export async function withProgram(
   program: string,
   name: string,
   fn: () => Promise<void>,
 ): Promise<Deno.TestDefinition> {
-  return { name, ignore: !await hasRedis(program), fn };
+  return { ...LANDING, name, ignore: !await hasRedis(program), fn };
 }
 
 export async function isInstalled(program: string): Promise<boolean> {

@@ -4,6 +4,7 @@ import { bulk, error, integer, line, list, NIL, OK, type RespReply, text } from 
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { bytes, characters } from "./test_client.ts";
 import fc from "fast-check";
+import { landingTest } from "../../support/tiers.ts";
 
 function write(...replies: readonly RespReply[]): string {
   const writer = new ReplyWriter();
@@ -82,7 +83,7 @@ Deno.test("ReplyWriter does not modify segments that are being sent", () => {
   assertEquals(writer.take().map(characters), ["+third\r\n"]);
 });
 
-Deno.test("ReplyWriter encodes random replies across any number of flushes", () => {
+landingTest("ReplyWriter encodes random replies across any number of flushes", () => {
   const value = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.constant(new Uint8Array(40_000)));
   fc.assert(
     fc.property(fc.array(fc.array(value, { maxLength: 5 }), { maxLength: 5 }), (turns) => {

@@ -8,6 +8,7 @@ import { type ParserLimits, RequestParser, type RespRequest } from "../../../eff
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
 import { bytes, characters, request } from "./test_client.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** The requests and the error that a parser produces from some chunks. */
 interface Parsed {
@@ -141,7 +142,7 @@ Deno.test("RequestParser applies lower limits before authentication", () => {
   assertEquals(parse([request("x".repeat(16_385))], unauthenticatedClient).failure, unauthenticated("bulk"));
 });
 
-Deno.test("RequestParser never modifies words that it has returned", () => {
+landingTest("RequestParser never modifies words that it has returned", () => {
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   const random = seededRandom(7);
   const given: [RespRequest, readonly string[]][] = [];
@@ -177,7 +178,7 @@ Deno.test("RequestParser allocates for received bytes, not for the announced len
   assertLessOrEqual(parser.room().buffer.byteLength, 2 * (piece.length + 1));
 });
 
-Deno.test("RequestParser assembles a large word from chunks of any size", () => {
+landingTest("RequestParser assembles a large word from chunks of any size", () => {
   const value = seededRandom(2).bytes(1_500_000);
   const input = new Uint8Array([
     ...bytes(`*2\r\n$3\r\nGET\r\n$${value.length}\r\n`),
@@ -208,7 +209,7 @@ Deno.test("RequestParser round-trips random requests, however they are split", (
   );
 });
 
-Deno.test("RequestParser handles corrupt input the same however it is split, and never throws", () => {
+landingTest("RequestParser handles corrupt input the same however it is split, and never throws", () => {
   const random = seededRandom(2024);
   const below = (n: number): number => Math.floor(random.next() * n);
   const pieces = [

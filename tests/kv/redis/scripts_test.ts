@@ -1,6 +1,6 @@
 // Lua scripts, sent through the server.
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { startRedis, withProgram } from "./real_clients.ts";
 import { bytes, characters, request, TestClient } from "./test_client.ts";
 
@@ -156,15 +156,15 @@ Deno.test("math.random differs between runs unless it is seeded", async () => {
   assertNotEquals(await draw("math.randomseed(7)"), await draw("math.randomseed(8)"));
 });
 
-Deno.test("a script error has a message and a line number", async () => {
+landingTest("a script error has a message and a line number", async () => {
   for (const [script, error] of Object.entries({ ...FAILURES, ...OTHER_FAILURES })) {
     assertMatch(await evaluate(script), error, script);
   }
 });
 
-Deno.test("an endless script is aborted and rolled back", () => assertEnded(["while true do end"]));
+landingTest("an endless script is aborted and rolled back", () => assertEnded(["while true do end"]));
 
-longTest(
+releaseTest(
   "pcall, callbacks and coroutines cannot evade the limits",
   () => assertEnded(ENDLESS),
 );

@@ -7,7 +7,7 @@ import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer, type RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
 import { left, right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { FakeNode } from "../fake_node.ts";
 import { readReply, run } from "./real_clients.ts";
@@ -76,7 +76,7 @@ test("the port is bound when respServer() returns, and free when it has closed",
 });
 
 // `ss` shows the timer, which the socket's other end cannot observe.
-longTest("a silent client gets a TCP keepalive after five minutes, as from Redis", async () => {
+landingTest("a silent client gets a TCP keepalive after five minutes, as from Redis", async () => {
   const server = start();
   const [hostname, port] = server.address.split(":");
   using client = await Deno.connect({ hostname, port: Number(port) });
@@ -99,7 +99,7 @@ test("respServer() listens on IPv6, too", async () => {
   await server.right.close();
 });
 
-test("a client that closes its side gets all of its answers", async () => {
+landingTest("a client that closes its side gets all of its answers", async () => {
   const server = start();
   const connection = await connect(server);
   await send(connection, "INCR n\r\n".repeat(10_000));
@@ -117,7 +117,7 @@ test("a client receives a protocol error even if it sent more data", async () =>
   await server.close();
 });
 
-test("large values round-trip", async () => {
+landingTest("large values round-trip", async () => {
   const server = start();
   const connection = await connect(server);
   const value = "0123456789abcdef".repeat(80_000);
@@ -128,7 +128,7 @@ test("large values round-trip", async () => {
   await server.close();
 });
 
-test("a client that never reads cannot make the server buffer more than the limit", async () => {
+landingTest("a client that never reads cannot make the server buffer more than the limit", async () => {
   const server = start({ limits: { maxUnwrittenBytes: 100_000 } });
   const connection = await connect(server);
   const value = "x".repeat(50_000);

@@ -6,7 +6,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { holdSpareFiles, withSpareFiles } from "../../../effects/runtime/platform/spare_files.ts";
 import type { Logger } from "../../../effects/runtime/logging/logger.ts";
 import { freeAddresses } from "../../support/ports.ts";
-import { runsLongTests } from "../../support/long.ts";
+import { RELEASE } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { spawnProcess } from "../../support/process.ts";
@@ -51,7 +51,7 @@ test("idle HTTP connections are closed beyond the client limit", async () => {
 
 Deno.test(
   "watches are refused before they make the HTTP port unusable",
-  { ignore: !runsLongTests || Deno.build.os === "windows" },
+  { ...RELEASE, ignore: Deno.build.os === "windows" },
   async () => {
     const data = tempDirectory();
     const [peer, http] = freeAddresses(2);

@@ -1,7 +1,7 @@
 // The database's worker thread in a process without free file descriptors.
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { runsLongTests } from "../../support/long.ts";
+import { RELEASE } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
 
@@ -30,7 +30,7 @@ const PROGRAM = `
 
 Deno.test(
   "the store waits for file descriptors",
-  { ignore: !runsLongTests || Deno.build.os === "windows" },
+  { ...RELEASE, ignore: Deno.build.os === "windows" },
   async () => {
     const folder = tempDirectory();
     await Deno.writeTextFile(`${folder}/main.js`, PROGRAM);

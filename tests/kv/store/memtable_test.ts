@@ -9,6 +9,7 @@ import { compareBytes, concatBytes } from "../../../effects/runtime/bytes.ts";
 import { bytes } from "../../support/bytes.ts";
 import { record } from "./kv_support.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A write. A null value deletes the key. */
 interface Change {
@@ -23,7 +24,7 @@ const anyChange: fc.Arbitrary<Change> = record({
   value: fc.option(fc.uint8Array({ maxLength: 20 })),
 });
 
-Deno.test("Memtable", async (t) => {
+landingTest("Memtable", async (t) => {
   await t.step("behaves like a map and flushes each key once, in order", () => {
     fc.assert(
       fc.property(fc.array(anyChange, { maxLength: 200 }), (changes) => {

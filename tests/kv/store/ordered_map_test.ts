@@ -7,6 +7,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 import { text } from "./kv_support.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("compareBytes()", async (t) => {
   await t.step("orders like the bytes' hexadecimal digits", () => {
@@ -21,7 +22,7 @@ Deno.test("compareBytes()", async (t) => {
   });
 });
 
-Deno.test("OrderedMap", async (t) => {
+landingTest("OrderedMap", async (t) => {
   await t.step("matches a sorted map in every copy", () => {
     const key = fc.nat({ max: 400 }).map((n) => bytes(String(n)));
     const operation = fc.oneof(

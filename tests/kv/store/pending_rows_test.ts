@@ -7,12 +7,10 @@ import { storePending } from "../../../effects/kv/store/sqlite/pending_rows.ts";
 import { concatBytes } from "../../../effects/runtime/bytes.ts";
 import { bytes } from "../../support/bytes.ts";
 import { left } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { apply, countOf, pairsOf, set } from "./kv_support.ts";
 import { openSqlite } from "./sqlite_support.ts";
 import { inFolder } from "../../support/directory.ts";
-
-const test = testsThatNeed("read", "write");
+import { landingTest } from "../../support/tiers.ts";
 
 /** Stores a and b. Then the deletion of a and the writes of b, which has been done already, and c are pending. */
 async function leavePending(folder: string, sql = ""): Promise<void> {
@@ -28,19 +26,22 @@ async function leavePending(folder: string, sql = ""): Promise<void> {
   database.exec(sql);
 }
 
-test("opening a database writes its pending rows, and restores its format version", () =>
-  inFolder(async (folder) => {
-    await leavePending(folder);
-    const store = await openSqlite(folder);
-    const machine = kvStateMachine(store);
-    assertEquals([await pairsOf(machine), await countOf(machine)], [[["b", "new"], ["c", "new"]], 2]);
-    await store.close();
-    using database = new DatabaseSync(`${folder}/pairs-1.db`);
-    const facts = database.prepare("SELECT value FROM facts WHERE name = 'version' OR name LIKE 'pending%'").all();
-    assertEquals(facts.map(({ value }) => value), ["2.0"]);
-  }));
+landingTest(
+  "opening a database writes its pending rows, and restores its format version",
+  () =>
+    inFolder(async (folder) => {
+      await leavePending(folder);
+      const store = await openSqlite(folder);
+      const machine = kvStateMachine(store);
+      assertEquals([await pairsOf(machine), await countOf(machine)], [[["b", "new"], ["c", "new"]], 2]);
+      await store.close();
+      using database = new DatabaseSync(`${folder}/pairs-1.db`);
+      const facts = database.prepare("SELECT value FROM facts WHERE name = 'version' OR name LIKE 'pending%'").all();
+      assertEquals(facts.map(({ value }) => value), ["2.0"]);
+    }),
+);
 
-test("corrupt pending rows are reported", () =>
+landingTest("corrupt pending rows are reported", () =>
   inFolder(async (folder) => {
     await leavePending(folder, "UPDATE facts SET value = substr(value, 2) WHERE name = 'pending'");
     assertMatch(left(await sqliteStore({ folder })).message, /corrupt: its pending rows/);

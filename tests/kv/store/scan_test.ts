@@ -8,11 +8,12 @@ import { firstPairs } from "../../../effects/kv/store/store.ts";
 import { OrderedMap } from "../../../effects/kv/store/ordered_map.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { withSqlite } from "./sqlite_support.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 describe("scans over unflushed writes", () => {
   it(
     "match the memory store inside and between batches",
-    { ignore: !isGranted("read", "write") },
+    { ...LANDING, ignore: !isGranted("read", "write") },
     () =>
       withSqlite({ layerBytes: 300 }, async (store) => {
         const model = memoryStore();

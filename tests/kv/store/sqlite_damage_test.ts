@@ -17,6 +17,7 @@ import { bytes } from "../../support/bytes.ts";
 import { times } from "../../support/times.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 const SUFFIXES = ["", "-wal", "-mark"] as const;
@@ -94,19 +95,19 @@ function afterWalDamage(folder: string, files: Required<Files>): readonly unknow
   return [...new Set(damaged.map((file) => recover(folder, { ...files, "-wal": file })))].sort();
 }
 
-test("a damaged WAL cannot hide part of a completed checkpoint", () =>
+landingTest("a damaged WAL cannot hide part of a completed checkpoint", () =>
   inFolder((folder) => {
     assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true))), [7]);
   }));
 
-test("a damaged WAL loses only commits that were not durable", () =>
+landingTest("a damaged WAL loses only commits that were not durable", () =>
   inFolder((folder) => {
     const files = killed(folder, () => {});
     assertEquals(afterWalDamage(folder, files), [4, 5, 6]);
     assertEquals(recover(folder, files), 7);
   }));
 
-test("a damaged WAL that held durable commits is corruption", () =>
+landingTest("a damaged WAL that held durable commits is corruption", () =>
   inFolder((folder) => {
     assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true, true))), ["corrupt"]);
   }));
@@ -124,33 +125,39 @@ function killedInCheckpoint(folder: string): readonly [files: Required<Files>, b
   return [files, before];
 }
 
-test("an interrupted checkpoint is finished from an intact WAL, and is corruption otherwise", () =>
-  inFolder((folder) => {
-    const [files, before] = killedInCheckpoint(folder);
-    const after = files[""];
-    const pageAt = (file: Bytes, at: number): Bytes => file.subarray(at, at + PAGE_BYTES);
-    const changed = Array.from({ length: before.length / PAGE_BYTES }, (_, page) => page * PAGE_BYTES)
-      .filter((at) => compareBytes(pageAt(before, at), pageAt(after, at)) !== 0);
-    assertGreater(changed.length, 2);
-    for (const at of changed) {
-      // A kill loses the pages from some point on, and a power failure can lose any one.
-      for (const lost of [before.subarray(at), pageAt(before, at)]) {
-        const torn = after.slice();
-        torn.set(lost, at);
-        assertEquals(recover(folder, { ...files, "": torn, "-wal": undefined }), "corrupt");
-        assertEquals(recover(folder, { ...files, "": torn, "-wal": files["-wal"].slice(0, 32 + FRAME) }), "corrupt");
+landingTest(
+  "an interrupted checkpoint is finished from an intact WAL, and is corruption otherwise",
+  () =>
+    inFolder((folder) => {
+      const [files, before] = killedInCheckpoint(folder);
+      const after = files[""];
+      const pageAt = (file: Bytes, at: number): Bytes => file.subarray(at, at + PAGE_BYTES);
+      const changed = Array.from({ length: before.length / PAGE_BYTES }, (_, page) => page * PAGE_BYTES)
+        .filter((at) => compareBytes(pageAt(before, at), pageAt(after, at)) !== 0);
+      assertGreater(changed.length, 2);
+      for (const at of changed) {
+        // A kill loses the pages from some point on, and a power failure can lose any one.
+        for (const lost of [before.subarray(at), pageAt(before, at)]) {
+          const torn = after.slice();
+          torn.set(lost, at);
+          assertEquals(recover(folder, { ...files, "": torn, "-wal": undefined }), "corrupt");
+          assertEquals(recover(folder, { ...files, "": torn, "-wal": files["-wal"].slice(0, 32 + FRAME) }), "corrupt");
+        }
       }
-    }
-    const half = Uint8Array.from(after, (byte, i) => i < changed[2] ? byte : before[i]);
-    assertEquals(recover(folder, { ...files, "": half }), 7);
-  }));
+      const half = Uint8Array.from(after, (byte, i) => i < changed[2] ? byte : before[i]);
+      assertEquals(recover(folder, { ...files, "": half }), 7);
+    }),
+);
 
-test("a checkpoint whose end was not recorded needs no WAL if the database has its result", () =>
-  inFolder((folder) => {
-    assertEquals(afterWalDamage(folder, killedInCheckpoint(folder)[0]), [7]);
-  }));
+landingTest(
+  "a checkpoint whose end was not recorded needs no WAL if the database has its result",
+  () =>
+    inFolder((folder) => {
+      assertEquals(afterWalDamage(folder, killedInCheckpoint(folder)[0]), [7]);
+    }),
+);
 
-test("a damaged WAL cannot hide part of another connection's checkpoint", () =>
+landingTest("a damaged WAL cannot hide part of another connection's checkpoint", () =>
   inFolder((folder) => {
     const files = killed(folder, (_, path) => {
       const outside = new DatabaseSync(path);
@@ -264,7 +271,7 @@ test("a missing or truncated database is corruption, and a damaged mark is harml
     assertEquals(recover(folder, { ...files, "-mark": flipped(files["-mark"], 21) }), 7);
   }));
 
-test("a flipped bit in the first page is harmless or corruption", () =>
+landingTest("a flipped bit in the first page is harmless or corruption", () =>
   inFolder((folder) => {
     const files = { ...killed(folder, (writer) => writer.sync(true)), "-wal": undefined };
     const failures = new Set<string>();

@@ -10,25 +10,29 @@ import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { waitFor } from "../../support/wait.ts";
 import { openSqlite, withSqlite } from "./sqlite_support.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 const clock: Clock = { ...systemClock, after: (_, work) => systemClock.after(1, work) };
 
-test("a checkpoint that a reader has blocked is retried without another write", () =>
-  withSqlite({ clock, logBytes: 1 << 16 }, async (store, folder) => {
-    const [reader, walPath] = [new DatabaseSync(`${folder}/pairs-1.db`), `${folder}/pairs-1.db-wal`];
-    reader.exec("BEGIN; SELECT * FROM facts");
-    store.put("default", bytes("key"), new Uint8Array(200_000));
-    await store.commit(1, []);
-    assertEquals(await store.durability.sync(), 1);
-    const walBytes = fs.statSync(walPath).size;
-    assertGreater(walBytes, 200_000);
-    assertEquals(obstacleOf(store.durability), { cause: "connection", blocksWrites: false, walPath, walBytes });
-    reader.close();
-    await waitFor("an empty WAL", () => fs.statSync(walPath).size === 0 && obstacleOf(store.durability) === null);
-  }));
+landingTest(
+  "a checkpoint that a reader has blocked is retried without another write",
+  () =>
+    withSqlite({ clock, logBytes: 1 << 16 }, async (store, folder) => {
+      const [reader, walPath] = [new DatabaseSync(`${folder}/pairs-1.db`), `${folder}/pairs-1.db-wal`];
+      reader.exec("BEGIN; SELECT * FROM facts");
+      store.put("default", bytes("key"), new Uint8Array(200_000));
+      await store.commit(1, []);
+      assertEquals(await store.durability.sync(), 1);
+      const walBytes = fs.statSync(walPath).size;
+      assertGreater(walBytes, 200_000);
+      assertEquals(obstacleOf(store.durability), { cause: "connection", blocksWrites: false, walPath, walBytes });
+      reader.close();
+      await waitFor("an empty WAL", () => fs.statSync(walPath).size === 0 && obstacleOf(store.durability) === null);
+    }),
+);
 
-test("a flush waits for another connection's write lock", () =>
+landingTest("a flush waits for another connection's write lock", () =>
   withSqlite({ clock }, async (store, folder) => {
     const outside = new DatabaseSync(`${folder}/pairs-1.db`);
     outside.exec("BEGIN IMMEDIATE");
@@ -41,26 +45,29 @@ test("a flush waits for another connection's write lock", () =>
     assertEquals([await synced, obstacleOf(store.durability)], [1, null]);
   }));
 
-test("a store borrows space during a flush, and while a snapshot keeps its WAL", () =>
-  withSqlite({}, async (store, folder) => {
-    const borrowsDuringAndAfterFlush = async (index: number): Promise<readonly number[]> => {
-      store.put("default", bytes("key"), bytes(`${index}`));
-      await store.commit(index, []);
-      const synced = store.durability.sync();
-      const during = borrowedBytes(store.durability);
-      await synced;
-      return [during, borrowedBytes(store.durability)];
-    };
-    // The snapshot must have more chunks than it prefetches.
-    for (let i = 0; i < 4; i++) store.put("default", bytes(`${i}`), new Uint8Array(1 << 20));
-    assertEquals(await borrowsDuringAndAfterFlush(1), [Infinity, 0]);
-    const snapshot = store.snapshot()[Symbol.asyncIterator]();
-    const [, pinnedBytes] = await borrowsDuringAndAfterFlush(2);
-    assertGreater(pinnedBytes, 0);
-    assertLessOrEqual(pinnedBytes, fs.statSync(`${folder}/pairs-1.db-wal`).size);
-    await snapshot.return?.();
-    await waitFor("the checkpoint", () => borrowedBytes(store.durability) === 0);
-  }));
+landingTest(
+  "a store borrows space during a flush, and while a snapshot keeps its WAL",
+  () =>
+    withSqlite({}, async (store, folder) => {
+      const borrowsDuringAndAfterFlush = async (index: number): Promise<readonly number[]> => {
+        store.put("default", bytes("key"), bytes(`${index}`));
+        await store.commit(index, []);
+        const synced = store.durability.sync();
+        const during = borrowedBytes(store.durability);
+        await synced;
+        return [during, borrowedBytes(store.durability)];
+      };
+      // The snapshot must have more chunks than it prefetches.
+      for (let i = 0; i < 4; i++) store.put("default", bytes(`${i}`), new Uint8Array(1 << 20));
+      assertEquals(await borrowsDuringAndAfterFlush(1), [Infinity, 0]);
+      const snapshot = store.snapshot()[Symbol.asyncIterator]();
+      const [, pinnedBytes] = await borrowsDuringAndAfterFlush(2);
+      assertGreater(pinnedBytes, 0);
+      assertLessOrEqual(pinnedBytes, fs.statSync(`${folder}/pairs-1.db-wal`).size);
+      await snapshot.return?.();
+      await waitFor("the checkpoint", () => borrowedBytes(store.durability) === 0);
+    }),
+);
 
 test("a commit at a quota changes nothing, and succeeds once the quota is raised", () => {
   const writer = new WritingConnection(`${tempDirectory()}/pairs-1.db`, 1 << 20);
@@ -83,7 +90,7 @@ test("a commit at a quota changes nothing, and succeeds once the quota is raised
   writer.close();
 });
 
-test("the empty file that a client creates for a wrong name does not replace the database", async () => {
+landingTest("the empty file that a client creates for a wrong name does not replace the database", async () => {
   const folder = tempDirectory();
   const store = await openSqlite(folder);
   await store.commit(1, []);

@@ -5,7 +5,6 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
 import { COLUMN_FAMILIES, type KvCommand, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";
 import { bytes } from "../../support/bytes.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { Model } from "../machine/model.ts";
 import {
   anyCommand,
@@ -22,6 +21,7 @@ import {
 } from "./kv_support.ts";
 import { withSqlite } from "./sqlite_support.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 type Register = (name: string, fn: () => Promise<void>) => void;
 
@@ -36,7 +36,7 @@ const KINDS: readonly Kind[] = [
   { name: "the memory store", test: (name, fn) => Deno.test(name, fn), use: withMemory },
   {
     name: "the SQLite store",
-    test: testsThatNeed("read", "write"),
+    test: landingTest,
     // Tiny memtables make most operations overlap with a flush.
     use: (work) => withSqlite({ layerBytes: 2000 }, (store) => work(store, kvStateMachine(store))),
   },

@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../support/either.ts";
-import { isThorough } from "../../support/long.ts";
+import { LANDING, RELEASE } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { firstTerm, send } from "../message_log/rpc_lines.ts";
 import { homemadeRun } from "./homemade_raft.ts";
@@ -50,11 +50,11 @@ const FINDINGS: Readonly<Record<string, RegExp>> = {
 const QUICK = ["fixed timeout", "counts refusals"];
 
 describe("a home-made Raft", () => {
-  it("gets no finding without a bug", () => {
+  it("gets no finding without a bug", LANDING, () => {
     for (let seed = 0; seed < times(30, 2); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
   });
 
-  it("gets a hint if it ignores leaderCommit, but only if its test fails", { ignore: !isThorough }, () => {
+  it("gets a hint if it ignores leaderCommit, but only if its test fails", RELEASE, () => {
     const hintsOf = (bug: string, outcome: string): string[] =>
       right(checkLog(["a.py::test_a ", ...homemadeRun(bug, 0), outcome])).hints.map(({ kind }) => kind);
     assertEquals(hintsOf("ignores leaderCommit", "FAILED"), ["commit-not-adopted"]);
@@ -88,10 +88,12 @@ describe("a home-made Raft", () => {
   });
 
   for (const [bug, finding] of Object.entries(FINDINGS)) {
-    it(`gets a hint if it ${bug === "fixed timeout" ? "has a fixed timeout" : bug}`, {
-      ignore: !isThorough && !QUICK.includes(bug),
-    }, () => {
-      assertMatch(firstFinding(bug, 0), finding);
-    });
+    it(
+      `gets a hint if it ${bug === "fixed timeout" ? "has a fixed timeout" : bug}`,
+      QUICK.includes(bug) ? {} : LANDING,
+      () => {
+        assertMatch(firstFinding(bug, 0), finding);
+      },
+    );
   }
 });

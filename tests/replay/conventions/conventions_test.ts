@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import type { LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { isHandlerHint } from "../../../effects/replay/message_log/hints/handlers.ts";
-import { isThorough } from "../../support/long.ts";
+import { LANDING, RELEASE } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { PLAIN, randomConvention, reportOn } from "./conventions.ts";
 import { simulate } from "./homemade_raft.ts";
@@ -12,9 +12,9 @@ import { MUTANTS, randomFrom, randomRun } from "./runs.ts";
 /** The hints that claim a wrong answer. The others describe lost messages, which these runs do have. */
 const ACCUSING = /^(?:wrong-|term-|match-rejected|entries-truncated|vote-refused)/;
 
-describe("under random conventions", () => {
+describe("under random conventions", LANDING, () => {
   it("correct runs are checked in full, and get no violation", async () => {
-    for (let seed = 0; seed < (isThorough ? times(400, 12) : 2); seed++) {
+    for (let seed = 0; seed < times(400, 2); seed++) {
       const convention = randomConvention(randomFrom(seed));
       const label = `seed ${seed}, ${JSON.stringify(convention)}`;
       const { hints, skippedRules, violations } = await reportOn([randomRun(seed + 1000), randomRun(seed)], convention);
@@ -25,7 +25,7 @@ describe("under random conventions", () => {
   });
 
   for (const hostility of ["delays", "duplicate requests", "duplicates"] as const) {
-    it(`${hostility} neither split a correct run nor get a node blamed`, { ignore: !isThorough }, async () => {
+    it(`${hostility} neither split a correct run nor get a node blamed`, RELEASE, async () => {
       const wrong: string[] = [];
       for (let seed = 0; seed < times(60, 8); seed++) {
         const usual = randomConvention(randomFrom(seed));
@@ -47,7 +47,7 @@ describe("under random conventions", () => {
   }
 
   for (const [rule, mutant] of Object.entries(MUTANTS)) {
-    it(`${rule} is found if the plainest log shows it`, { ignore: !isThorough }, async () => {
+    it(`${rule} is found if the plainest log shows it`, LANDING, async () => {
       const hasRule = ({ violations }: LogReport): boolean => violations.some((one) => one.rule === rule);
       let found = 0;
       for (let seed = 0; found < times(40, 2) && seed < 2_000; seed++) {

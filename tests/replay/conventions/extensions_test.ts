@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { type Convention, PLAIN, printRuns, randomConvention, reportOn } from "./conventions.ts";
 import { type Extensions, simulate } from "./homemade_raft.ts";
@@ -56,11 +56,11 @@ function reportOnFailure(run: Run, convention: Convention): LogReport {
 }
 
 for (const name of Object.keys(EXTENSIONS)) {
-  longTest(`correct runs with ${name} are checked in full, and get no finding`, async () => {
+  releaseTest(`correct runs with ${name} are checked in full, and get no finding`, async () => {
     for (let seed = 0; seed < times(30, 4); seed++) await assertCorrect(name, seed);
   });
 
-  longTest(`bugs are found in runs with ${name}`, async () => {
+  landingTest(`bugs are found in runs with ${name}`, async () => {
     const { extensions } = sample(name, 0);
     const convention: Convention = { ...PLAIN, form: "matchIndex", statesFacts: true };
     for (
@@ -78,7 +78,7 @@ for (const name of Object.keys(EXTENSIONS)) {
   });
 }
 
-longTest("a correct run whose test fails during an election gets no finding", () => {
+landingTest("a correct run whose test fails during an election gets no finding", () => {
   for (let seed = 0; seed < times(10, 2); seed++) {
     const { convention, label } = sample("pre-votes", seed);
     const run = simulate("", seed);
@@ -89,7 +89,7 @@ longTest("a correct run whose test fails during an election gets no finding", ()
   }
 });
 
-longTest("a run that stops when two nodes apply different commands gets that violation", () => {
+landingTest("a run that stops when two nodes apply different commands gets that violation", () => {
   let diverged = 0;
   for (const bug of ["never truncates", "skips the term check", "appends blindly", "skips the up-to-date check"]) {
     for (let seed = 0; seed < times(10, 2); seed++) {
@@ -107,45 +107,48 @@ longTest("a run that stops when two nodes apply different commands gets that vio
   assertGreater(diverged, 3);
 });
 
-longTest("a first entry of the first leader's own term does not show how a candidate counts its log", async () => {
+landingTest("a first entry of the first leader's own term does not show how a candidate counts its log", async () => {
   const run = simulate("", 42, { sizes: [2, 5], firstEntry: [3, 2] });
   const convention: Convention = { ...PLAIN, indexes: "from 0", entryTypes: [0, 2] };
   const end = run.findIndex((one) => "call" in one && "last" in one.call.request && one.call.request.last.index > 1);
   assertEquals((await reportOn([run.slice(0, end + 1)], convention)).violations, []);
 });
 
-longTest("responses that are merged before their leader's first append count as answers", async () => {
+landingTest("responses that are merged before their leader's first append count as answers", async () => {
   const run = simulate("", 163, { sizes: [4, 2], isAppointed: true });
   const convention: Convention = { ...PLAIN, form: "matchIndex", files: "per node", statesFacts: true };
   assertEquals(findingsOf(await reportOn([run], convention)), []);
 });
 
-longTest("a node that joins an appointed leader is not taken to start with the entry that it is sent", async () => {
+landingTest("a node that joins an appointed leader is not taken to start with the entry that it is sent", async () => {
   const run = simulate("", 896, { sizes: [2, 5], preVote: "request's term", isAppointed: true });
   const convention: Convention = { ...PLAIN, form: "matchIndex", files: "per node", statesFacts: true };
   const report = await reportOn([run.slice(0, 150)], convention);
   assertEquals([findingsOf(report), report.skippedRules], [[], []]);
 });
 
-longTest("a vote that overtakes the unflagged answer to its pre-vote is not a second vote", async () => {
+landingTest("a vote that overtakes the unflagged answer to its pre-vote is not a second vote", async () => {
   const run = simulate("", 803, { sizes: [5, 3], preVote: "voter's term", firstEntry: [1, 1] });
   const convention: Convention = { ...PLAIN, form: "matchIndex", statesFacts: true };
   assertEquals(findingsOf(await reportOn([run.slice(0, 150)], convention)), []);
 });
 
-longTest("a growing cluster without its voters gets no finding about a majority but the request to state them", () => {
-  const convention: Convention = { ...PLAIN, entryTypes: [0, 2] };
-  for (const [seed, extensions] of [[1084, {}], [772, { preVote: "voter's term", firstEntry: [1, 0] }]] as const) {
-    const run = simulate("", seed, { sizes: [3, 5], ...extensions });
-    for (let end = 10; end < 200; end += 5) {
-      const { hints, violations } = reportOnFailure(run.slice(0, end), convention);
-      const others = hints.filter(({ kind }) => kind === "commit-stalled");
-      assertEquals(findingsOf({ hints: others, violations }), [], `${end} of seed ${seed}`);
+releaseTest(
+  "a growing cluster without its voters gets no finding about a majority but the request to state them",
+  () => {
+    const convention: Convention = { ...PLAIN, entryTypes: [0, 2] };
+    for (const [seed, extensions] of [[1084, {}], [772, { preVote: "voter's term", firstEntry: [1, 0] }]] as const) {
+      const run = simulate("", seed, { sizes: [3, 5], ...extensions });
+      for (let end = 10; end < 200; end += 5) {
+        const { hints, violations } = reportOnFailure(run.slice(0, end), convention);
+        const others = hints.filter(({ kind }) => kind === "commit-stalled");
+        assertEquals(findingsOf({ hints: others, violations }), [], `${end} of seed ${seed}`);
+      }
     }
-  }
-});
+  },
+);
 
-longTest("one file in its true order is checked in full, even if its calls are grouped by receiver", async () => {
+landingTest("one file in its true order is checked in full, even if its calls are grouped by receiver", async () => {
   for (let seed = 0; seed < times(100, 10); seed++) {
     const usual = randomConvention(randomFrom(seed));
     // Only a named test may make up a leader, and Node's runner names it afterwards.
@@ -157,7 +160,7 @@ longTest("one file in its true order is checked in full, even if its calls are g
   }
 });
 
-longTest("a rule that a damaged log violates is not listed as skipped", () => {
+releaseTest("a rule that a damaged log violates is not listed as skipped", () => {
   let partial = 0;
   for (let seed = 0; seed < times(20, 4); seed++) {
     const convention: Convention = { ...randomConvention(randomFrom(seed)), syntax: "JSON", hasDebugLines: false };
@@ -172,7 +175,7 @@ longTest("a rule that a damaged log violates is not listed as skipped", () => {
   assertGreater(partial, 1);
 });
 
-longTest("a test gets the same kinds of violation after noisy tests as alone", async () => {
+releaseTest("a test gets the same kinds of violation after noisy tests as alone", async () => {
   const noisy = simulate("commits with a minority", 0);
   for (let seed = 0; seed < times(8, 2); seed++) {
     const run = simulate(seed % 2 === 0 ? "votes twice" : "skips the up-to-date check", seed);

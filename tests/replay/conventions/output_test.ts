@@ -6,6 +6,7 @@ import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../support/either.ts";
 import { eventsIn, violationsIn } from "../foreign/samples.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 function vote(from: number, to: number, term: number, [lastLogIndex, lastLogTerm] = [0, 0]): string {
   const request = { term, candidateId: from, lastLogIndex, lastLogTerm };
@@ -209,7 +210,7 @@ describe("a program's error", () => {
       assertMatch(textOf([...before, ...START, ...after]), expected));
   }
 
-  it("survives random edits of such output", () => {
+  it("survives random edits of such output", LANDING, () => {
     const lines = [...START, ...Object.values(ERRORS).flatMap(([before, after]) => [...before, ...after])];
     const edited = fc.tuple(
       fc.constantFrom(...lines),

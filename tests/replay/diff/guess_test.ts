@@ -7,11 +7,12 @@ import { canonical } from "../../core/properties/canonical.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { chaos } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const RUNS = [...chaos(28)].flatMap(([, runs]) => runs);
 
 // The buggy version made the recording and is no longer available, so only the hashes show what it did.
-Deno.test("the outcomes of most injected bugs are guessed from hashes, and never wrongly", () => {
+landingTest("the outcomes of most injected bugs are guessed from hashes, and never wrongly", () => {
   const guessed: string[] = [];
   for (const fault of FAULTS) {
     const run = RUNS.find((run) => reducersDiffer(run, fault.step) !== null);

@@ -7,7 +7,7 @@ import { findOverwrittenEntries } from "../../../effects/replay/timeline/index/c
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_ELECTED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 Deno.test("reports an entry that was overwritten on a partitioned leader", async () => {
   const odd = explainOddities(await timelineIn(LEADER_PARTITIONED));
@@ -52,7 +52,7 @@ Deno.test("a delayed entry is not reported as overwritten", async () => {
   assertNotMatch(linesOfSentences(explainOddities(timeline)).join("\n"), /discarded/);
 });
 
-longTest(
+releaseTest(
   "in random runs, the overwritten entries agree with the history of each index",
   async () => {
     let count = 0;
@@ -90,20 +90,24 @@ Deno.test("a stopped node is distinguished from a network partition", async () =
   assertStringIncludes(down, "2 messages arrived while node 2 was down (steps 20 and 26).");
 });
 
-Deno.test("links with few losses are summarized, and vote requests to stopped nodes are counted separately", async () => {
-  const timeline = await timelineOf(chaos(28));
-  const odd = linesOfSentences(explainOddities(timeline)).join("\n");
-  assertEquals([...odd.matchAll(/from node \d to node \d never arrived/g)].length, 8);
-  assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
-  const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
-  assert(
-    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was absent, \d+ were refused, and/.test(
+landingTest(
+  "links with few losses are summarized, and vote requests to stopped nodes are counted separately",
+  async () => {
+    const timeline = await timelineOf(chaos(28));
+    const odd = linesOfSentences(explainOddities(timeline)).join("\n");
+    assertEquals([...odd.matchAll(/from node \d to node \d never arrived/g)].length, 8);
+    assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
+    const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
+    assert(
+      /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was absent, \d+ were refused, and/
+        .test(
+          leadership,
+        ),
       leadership,
-    ),
-    leadership,
-  );
-  assert(!leadership.includes(" 0 arrived while"), leadership);
-});
+    );
+    assert(!leadership.includes(" 0 arrived while"), leadership);
+  },
+);
 
 /** Finds the overwritten entries independently, from the history of every index. */
 function overwrittenEntries(timeline: Timeline): readonly string[] {

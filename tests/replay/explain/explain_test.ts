@@ -29,7 +29,7 @@ import {
   STALE_CANDIDATE,
   timelineIn,
 } from "../stories/stories.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 Deno.test("a partitioned leader: reports the new election and the stale leader", async () => {
   assertEquals(
@@ -241,7 +241,7 @@ Deno.test("a step explains a refused vote and a stale term", async () => {
   assertStringIncludes(text(explainStep(cut, old)), "which is stale: the node is in term");
 });
 
-Deno.test("leaderless terms are summarized, and each can be queried", async () => {
+landingTest("leaderless terms are summarized, and each can be queried", async () => {
   const timeline = await timelineOf(chaos(28));
   const said = text(explainLeadership(timeline));
   assert(
@@ -251,7 +251,7 @@ Deno.test("leaderless terms are summarized, and each can be queried", async () =
   for (let term = 1; term <= 91; term += 9) assertGreater(text(explainTerm(timeline, term)).length, 20);
 });
 
-longTest("every index and step type of a random run has a complete explanation", async () => {
+releaseTest("every index and step type of a random run has a complete explanation", async () => {
   const timeline = await timelineOf(chaos(28, 6));
   const last = Math.max(...[...timeline.state(timeline.length).values()].map(({ log }) => log.last.index));
   for (let index = 1; index <= last; index++) assertWellFormed(explainIndex(timeline, index));

@@ -4,12 +4,10 @@ import { explainCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { explainTicket, stepsWithTicket } from "../../../effects/replay/explain/step.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { inFolder } from "../../cli/replay/command_line.ts";
 import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";
-
-const test = testsThatNeed("read", "write");
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("a unique ticket is explained like its step", async () => {
   const timeline = await timelineIn(LEADER_PARTITIONED);
@@ -33,7 +31,7 @@ Deno.test("a reused ticket lists its requests with their nodes and runs", async 
   assertEquals([many.length, many.at(-1)], [22, "  And 3 more, up to step 23."]);
 });
 
-test("explain --ticket filters by --node and reports unknown tickets", async () => {
+landingTest("explain --ticket filters by --node and reports unknown tickets", async () => {
   await inFolder(async (folder) => {
     const explain = async (options: Parameters<typeof explainCommand.run>[0]): Promise<readonly [number, string]> => {
       const output = new CapturedOutput();

@@ -5,6 +5,7 @@ import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evide
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { explained, RecordedCluster } from "./recorded.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -28,7 +29,7 @@ const MOVES: readonly (readonly [string, (cluster: RecordedCluster) => unknown, 
 ];
 
 for (const [reason, cause, ms, detail] of MOVES) {
-  test(`a leader is replaced for the recorded reason "${reason}"`, async () => {
+  landingTest(`a leader is replaced for the recorded reason "${reason}"`, async () => {
     const cluster = await new RecordedCluster(3).led();
     cause(cluster);
     await cluster.clock.advance(ms);

@@ -5,14 +5,12 @@ import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";
 import { findingsWith, timelineWith } from "./simulated.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
-const test = testsThatNeed("read", "write");
-
-test("a log repair is named, and is not taken for old data", async () => {
+landingTest("a log repair is named, and is not taken for old data", async () => {
   const findings = findingsOf(await timelineWith([{ type: "corruptLogs", at: 1_500 }], { seconds: 5 }));
   assertEquals(findings.filter(({ cause }) => cause.type === "LostData"), []);
   const repairs = findings.filter(({ cause }) => cause.type === "Alert" && cause.what.includes("repaired its log"));
@@ -20,7 +18,7 @@ test("a log repair is named, and is not taken for old data", async () => {
   assertEquals(findings.filter(({ to }) => to === null), []);
 });
 
-test("a lost quorum is judged by the voters of its time", async () => {
+landingTest("a lost quorum is judged by the voters of its time", async () => {
   const findings = await findingsWith([
     { type: "crashes", at: 1_000, node: 2, forMs: 2_000 },
     { type: "crashes", at: 1_000, node: 3, forMs: 2_000 },
@@ -30,7 +28,7 @@ test("a lost quorum is judged by the voters of its time", async () => {
   assertEquals(losses, [{ type: "NoQuorum", unavailable: [2, 3] }]);
 });
 
-test("wiped nodes that bootstrap again are a second cluster, and recover is not advised", async () => {
+landingTest("wiped nodes that bootstrap again are a second cluster, and recover is not advised", async () => {
   const cluster = new Cluster(3);
   const recording = new RunRecording();
   recording.begin(cluster.clock);

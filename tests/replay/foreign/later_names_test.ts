@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
 import { LATER_NAMES, NAMES } from "../../../effects/replay/message_log/foreign/rpc_fields.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 type Struct = Readonly<Record<string, unknown>>;
 
@@ -80,7 +80,7 @@ async function laterNames(): Promise<ReadonlySet<string>> {
   return new Set([...later, ...Object.values(LATER_NAMES).flatMap((all) => [...all]), "raftfold"]);
 }
 
-longTest("a name that 0.8.0 did not know has no more effect on a readable line than any other", async () => {
+releaseTest("a name that 0.8.0 did not know has no more effect on a readable line than any other", async () => {
   const names = await laterNames();
   const changed: string[] = [];
   let compared = 0;

@@ -7,6 +7,7 @@ import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../support/either.ts";
 import { etcdElection, eventsIn, violationsIn } from "./samples.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 function hintsIn(lines: readonly string[]): readonly string[] {
   return right(checkLog(lines)).hints.map(({ kind, message }) => `${kind}: ${message}`);
@@ -20,13 +21,13 @@ describe("a line that is cut short", () => {
   const cast = (candidate: number, type: string): string =>
     `[logterm: 2, index: 8, vote: 0] cast vote for ${candidate} [logterm: 2, index: 8] at term 3, raft_id: 2, msg type: ${type}`;
 
-  it("does not turn a refusal that raft-rs sends into a vote", () => {
+  it("does not turn a refusal that raft-rs sends into a vote", LANDING, () => {
     const refusal =
       "Sending from 2 to 3, msg: msg_type: MsgRequestVoteResponse to: 3 term: 3 reject: true, to: 3, from: 2, raft_id: 2";
     for (const cut of prefixesOf(refusal)) assertEquals(violationsIn([cast(1, "MsgRequestVote"), cut]), [], cut);
   });
 
-  it("does not turn a pre-vote of raft-rs into a vote", () => {
+  it("does not turn a pre-vote of raft-rs into a vote", LANDING, () => {
     for (const cut of prefixesOf(cast(3, "MsgRequestPreVote"))) {
       assertEquals(violationsIn([cast(1, "MsgRequestVote"), cut]), [], cut);
     }

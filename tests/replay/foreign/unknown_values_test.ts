@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { ask, firstTerm, send } from "../message_log/rpc_lines.ts";
 import { PRINTERS, runOf } from "./printed_runs.ts";
@@ -23,7 +23,7 @@ const LOGS = [
   { format: "etcd's JSON", fields: ["term", "logTerm", "index"], isFromZero: false },
 ];
 
-longTest("no correct run fails if a field has an unknown name or is null, in all lines or in one", async () => {
+landingTest("no correct run fails if a field has an unknown name or is null, in all lines or in one", async () => {
   for (let seed = 0; seed < times(20, 2); seed++) {
     const run = await runOf(seed);
     for (const { fields, format, isFromZero } of LOGS) {

@@ -20,7 +20,7 @@ import { singleNodeRun } from "../recording/node_runs.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_CRASHED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 20 });
 const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
@@ -53,7 +53,7 @@ Deno.test("steps before the fork or outside the run cannot be edited", () => {
   );
 });
 
-Deno.test("a fork without edits reproduces the recording from any step", async () => {
+landingTest("a fork without edits reproduces the recording from any step", async () => {
   const runs = chaos(5, 3);
   const timeline = await timelineOf(runs);
   for (let at = 0; at <= timeline.length; at += Math.ceil(timeline.length / 12)) {
@@ -81,7 +81,7 @@ Deno.test("dropping a message removes its consequences and elects a different le
   );
 });
 
-longTest("randomly edited forks can be replayed and explained", async () => {
+releaseTest("randomly edited forks can be replayed and explained", async () => {
   for (const [seed, cut] of [[1, 7], [2, 11], [3, 5]] as const) {
     const timeline = await timelineOf(chaos(seed, 3));
     for (let at = 10; at < timeline.length; at += Math.ceil(timeline.length / cut)) {

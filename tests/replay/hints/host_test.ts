@@ -13,7 +13,7 @@ import { clientWorkload, kvApp, makePlan, PROFILES, runPlan } from "../../../eff
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import {
   type HostHabits,
@@ -168,7 +168,7 @@ const IN_QUICK_RUN: readonly Mistake[] = [
 ];
 
 for (const [mistake, breach] of MISTAKES) {
-  (IN_QUICK_RUN.includes(mistake) ? Deno.test : longTest)(`replay names the rule if a host ${mistake}`, async () => {
+  (IN_QUICK_RUN.includes(mistake) ? Deno.test : landingTest)(`replay names the rule if a host ${mistake}`, async () => {
     assertNamed((await story({ mistake, isLazy: mistake === "ignores SnapshotWanted" })).lines, breach);
   });
 }
@@ -247,7 +247,7 @@ Deno.test("replay names a node that keeps running after a Fault", () => {
   assertEquals(hints.map(({ kind }) => kind), ["host-rule-4", "host-rule-9"]);
 });
 
-longTest("a correct host gets no hint, wherever its log ends", async () => {
+landingTest("a correct host gets no hint, wherever its log ends", async () => {
   for (const habits of [{}, { isLazy: true, diskMs: 3, applyMs: 15, options: raft.NODE_OPTIONS }]) {
     const { lines } = await story(habits);
     for (const word of ["InstallSnapshot", "ApplyConfChange", '"state"']) assertStringIncludes(lines.join(), word);
@@ -272,7 +272,7 @@ for (const field of ["diskMs", "applyMs"] as const) {
 }
 
 for (const habits of [{ diskMs: 15, applyMs: 30, isLazy: true }, { diskMs: 4, options: raft.NODE_OPTIONS }]) {
-  longTest(`a correct host gets no hint under the faults of fuzzRaft (disk of ${habits.diskMs} ms)`, async () => {
+  releaseTest(`a correct host gets no hint under the faults of fuzzRaft (disk of ${habits.diskMs} ms)`, async () => {
     const logs: RecordedLog[] = [];
     await fuzzRaft((host) => {
       if (host.id === 1 && host.clock.now() === 0 && host.store.get("disk") === undefined) logs.push(recordLog());
@@ -282,7 +282,7 @@ for (const habits of [{ diskMs: 15, applyMs: 30, isLazy: true }, { diskMs: 4, op
   });
 }
 
-longTest("the exported log of a simulated run gets no hint for hosts", async () => {
+releaseTest("the exported log of a simulated run gets no hint for hosts", async () => {
   for (let seed = 1; seed <= times(6, 1); seed++) {
     const [folder, recording] = [tempDirectory(), new RunRecording()];
     const plan = makePlan(seed, { faults: PROFILES.chaos, seconds: 30, clients: 2 });

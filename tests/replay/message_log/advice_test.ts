@@ -6,6 +6,7 @@ import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";
 import { ask, asMessages, firstTerm, send } from "./rpc_lines.ts";
 import { elect, goTest } from "./tinykv_lines.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 type Lines = readonly string[];
 
@@ -109,7 +110,7 @@ function cases(): readonly (readonly [advice: string, before: Lines, after: Line
   ];
 }
 
-Deno.test("following any advice of a partial check gives a full check", () => {
+landingTest("following any advice of a partial check gives a full check", () => {
   const given = cases().map(([advice, before, after]) => {
     const remedy = right(checkLog(before)).skippedRules.at(0)?.remedy ?? "none";
     assertStringIncludes(remedy, advice);

@@ -9,6 +9,7 @@ import { describeErrors } from "../../../effects/json/errors.ts";
 import { left, right } from "../../support/either.ts";
 import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../runtime/wire/samples.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 30, compactEvery: 10 });
 
@@ -23,7 +24,7 @@ function decodeError(json: unknown): string {
   return describeErrors(decoded.left);
 }
 
-Deno.test("messages, effects and states round-trip", () => {
+landingTest("messages, effects and states round-trip", () => {
   const messages = NODE_RUN.steps.map(({ message }) => message);
   const outbox = NODE_RUN.steps.flatMap(({ outbox }) => outbox);
   assertEquals(messages.map(Message.encode).map((json) => right(Message.decode(roundTrip(json)))), messages);

@@ -10,6 +10,7 @@ import { describeReport } from "../../../effects/replay/message_log/report.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { elect, goTest, kv, staleVote, traced } from "./tinykv_lines.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const rules = (lines: readonly string[]): readonly string[] =>
   right(checkLog(lines)).violations.map(({ rule }) => rule);
@@ -138,7 +139,7 @@ describe("the report of go test", () => {
     assertEquals([violations, notes.length], [[], 1]);
   });
 
-  it("survives random edits", () => {
+  it("survives random edits", LANDING, () => {
     const step = traced(
       { log: [1, 2] },
       kv("Append", "2>1", 2, { prev: [1, 1], entries: "term:2 index:2 " }),

@@ -5,6 +5,7 @@ import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { right } from "../../support/either.ts";
 import { ask, asMessages, send } from "./rpc_lines.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 type Lines = readonly string[];
 
@@ -28,7 +29,7 @@ function committed(commands: readonly unknown[], nodes: readonly number[] = NODE
 }
 
 describe("a trailing field", () => {
-  it("of a logger changes no verdict, although the leader's file has no message", async () => {
+  it("of a logger changes no verdict, although the leader's file has no message", LANDING, async () => {
     for (const field of ["service=kv", "(raft.py:12)", "node=#", "seq=#7#", '{"pid": 10#}']) {
       for (const [command, other] of [["milk", "tea"], ["add node=4", "add node=5"]]) {
         for (const entry of [command, btoa(command)]) {
@@ -69,7 +70,7 @@ describe("a trailing field", () => {
     ...NODES.map((id) => applied(id, 1, text.replaceAll("#", String(id)))),
   ];
 
-  it("with the node's name is dropped if the rest is the entry", async () => {
+  it("with the node's name is dropped if the rest is the entry", LANDING, async () => {
     const put = { op: "put", keyName: "a" };
     const rows = [["red", "red"], ["red", '"red"'], ["set x=1", "set x=1"], [put, JSON.stringify(put)], [
       put,

@@ -6,6 +6,7 @@ import { LogReader } from "../../../effects/replay/message_log/native/log_reader
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const HEADER = '{"nodes":[1,2,3]}';
 const campaign = (node: number): string => JSON.stringify({ node, type: "Campaign" });
@@ -160,7 +161,7 @@ describe("the comparison with the reducer", () => {
     assertEquals(violations(header, ...edited), [`${received + 2} contradicts-reducer`]);
   });
 
-  it("reports an edited line of a recorded log, but not a missing beginning", () => {
+  it("reports an edited line of a recorded log, but not a missing beginning", LANDING, () => {
     const lines = createCluster(3).elect(1).propose("a").tick(3).messageLog().split("\n");
     const at = lines.findLastIndex((line) => line.includes('"Heartbeat"'));
     assertEquals(violations(...lines.with(at, lines[at].replace('"read":null', '"read":7'))), [

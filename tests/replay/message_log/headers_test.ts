@@ -7,6 +7,7 @@ import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const campaign = (node: number): string => JSON.stringify({ node, message: { type: "Campaign" } });
 const REQUEST = '{"type":"RequestVote","to":2,"term":1,"candidateId":1,"lastLogIndex":0,"lastLogTerm":0}';
@@ -32,7 +33,7 @@ const anyHeader: fc.Arbitrary<string> = fc.record({
 );
 
 describe("a header", () => {
-  it("may have remarks and quoted ids, in any order and layout", () => {
+  it("may have remarks and quoted ids, in any order and layout", LANDING, () => {
     const property = fc.property(anyHeader, (header) => {
       const { format, violations } = right(checkLog([header, ...TWO_CAMPAIGNS].join("\n")));
       assertEquals([format, violations.map(({ rule }) => rule)], ["raftfold", ["contradicts-reducer"]]);

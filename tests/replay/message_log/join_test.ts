@@ -11,7 +11,7 @@ import { stepAtPlace } from "../../../effects/replay/timeline/logged_timeline.ts
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { doubleVote, emptyNode, Processes } from "./processes.ts";
 import { checkFiles, type Files } from "./recorded_runs.ts";
 
@@ -114,7 +114,7 @@ Deno.test("files of runs that differ only in their commands are not joined", asy
   assertEquals(await verdictsOf(mixed), ["n1: ok", "n2: ok", "n3: ok"]);
 });
 
-Deno.test("a log may stop at any byte before the header of a restart, or at its end", () => {
+landingTest("a log may stop at any byte before the header of a restart, or at its end", () => {
   const cluster = new Processes().lead(1, "é");
   cluster.restart(2, "later");
   const { files } = cluster.lead(3);
@@ -162,7 +162,7 @@ Deno.test("the steps of joined files are in causal order, and keep their places"
   assertEquals([node, message.type, cause === null], [3, "RequestVote", false]);
 });
 
-longTest("replay and explain say first which files of a directory or a pattern they joined", async () => {
+landingTest("replay and explain say first which files of a directory or a pattern they joined", async () => {
   const path = tempDirectory();
   const files = doubleVote((cluster) => cluster.restart(3, "n3", { vote: O.none }));
   await Deno.writeTextFile(`${path}/n1.jsonl`, `Listening on port 7101\n${files.get("n1")}Stopping\n`);

@@ -4,7 +4,7 @@ import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, propo
 import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
 import { checkLog, type LogReport, type LogViolation, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import {
   checkFiles,
@@ -48,7 +48,7 @@ function concatenated(files: Files): Files {
   return new Map([["all", [...files].sort().map(([, text]) => text).join("")]]);
 }
 
-longTest("no correct run fails as a file per node, a file per process, or their concatenation", async () => {
+releaseTest("no correct run fails as a file per node, a file per process, or their concatenation", async () => {
   let [count, whole] = [0, 0];
   for (const [seed, run] of runsOf(recordRun)) {
     assertEquals(right(checkLog(run.shared)).violations, [], `seed ${seed}, shared`);
@@ -66,7 +66,7 @@ longTest("no correct run fails as a file per node, a file per process, or their 
   assertGreater(whole, count / 2, "most runs must be joined and checked with every rule");
 });
 
-longTest("no directory of correct runs fails, even if they have the same ids and begin alike", async () => {
+releaseTest("no directory of correct runs fails, even if they have the same ids and begin alike", async () => {
   for (const [seed, run] of runsOf(recordRun)) {
     const other = [recordRun(seed, {}, 1), recordRun(seed + 4), run][seed % 5 % 3];
     const [a, b] = seed % 7 < 3 ? [run, other] : [withLostEndings(run, seed), withLostEndings(other, seed + 1)];
@@ -90,7 +90,7 @@ function isStillProvable({ evidence, line, rule, text }: LogViolation, run: Reco
 }
 
 for (const [name, mistake] of Object.entries(MISTAKES)) {
-  longTest(`a file per node proves what the shared log does if a host ${name}`, async () => {
+  releaseTest(`a file per node proves what the shared log does if a host ${name}`, async () => {
     let proved = 0;
     for (const [seed, run] of runsOf((seed) => recordRun(seed, mistake))) {
       const { violations } = right(checkLog(run.shared));

@@ -10,7 +10,7 @@ import { MessageStore } from "../../../effects/replay/message_log/message_store.
 import { EventPacker } from "../../../effects/replay/message_log/packed_events.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { LeftOut, payloadHash } from "../../../effects/replay/recording/payload.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { printRuns, randomConvention } from "../conventions/conventions.ts";
@@ -31,7 +31,7 @@ function withoutUndefined(value: unknown): unknown {
   return Object.fromEntries(fields.map(([name, field]) => [name, withoutUndefined(field)]));
 }
 
-longTest("events that differ in one field are unpacked as they were", () => {
+landingTest("events that differ in one field are unpacked as they were", () => {
   const header = { from: 1, to: 2, term: 3 };
   const append = (data: Uint8Array, index = 1): Message => {
     const entries = [entryAt(proposal(data), index, 3)];
@@ -70,7 +70,7 @@ longTest("events that differ in one field are unpacked as they were", () => {
   );
 });
 
-longTest("any message is unpacked as it was, with and without a store", () => {
+landingTest("any message is unpacked as it was, with and without a store", () => {
   const events = fc.sample(anyMessage, { seed: 1, numRuns: times(20_000, 1_000) })
     .map((message, i): LogEvent => ({
       node: 1 + i % 3,
@@ -113,7 +113,7 @@ Deno.test("packed numbers are read as they were, whatever their distances", () =
   assertEquals(values.map((_, i) => packed.get(i)), values);
 });
 
-longTest("the RPCs of any convention are unpacked as they were", () => {
+releaseTest("the RPCs of any convention are unpacked as they were", () => {
   for (let seed = 0; seed < times(30, 6); seed++) {
     const [random, reader] = [randomFrom(seed), new ForeignReader()];
     const run = simulate("", seed, { sizes: [3, 5], preVote: "voter's term" });
@@ -134,7 +134,7 @@ function addShared(a: unknown, b: unknown, shared: Set<unknown>): void {
 // The other formats keep an object for each line that is not a message between nodes.
 const MESSAGE_FORMATS = LARGE_FORMATS.filter((format) => !/native|tinykv-trace|-log$/.test(format));
 
-longTest("a checked log keeps a few objects for each entry, and none for each message", async () => {
+releaseTest("a checked log keeps a few objects for each entry, and none for each message", async () => {
   for (const format of MESSAGE_FORMATS) {
     const lines = [...largeLog(format, 5_000)];
     const [{ nodes, report, story }] = await replayLogs([{ name: format, open: () => [lines] }]);

@@ -11,6 +11,7 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { type NodeRun, recordOn, singleNodeRun } from "./node_runs.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -64,7 +65,7 @@ async function run<Options>(
   return { code, out: output.lines.join("\n"), err: output.errors.join("\n") };
 }
 
-test("replay summarizes recordings", async () => {
+landingTest("replay summarizes recordings", async () => {
   await inFolder(async (folder) => {
     const { code, out, err } = await run(replayRecordings, [`${folder}/one`, `${folder}/two`], { unfinished: true });
     assertEquals([code, err], [0, ""]);
@@ -79,7 +80,7 @@ test("replay summarizes recordings", async () => {
   });
 });
 
-test("an unfinished run is an error with file and offset, unless --unfinished is given", async () => {
+landingTest("an unfinished run is an error with file and offset, unless --unfinished is given", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/two/00000001.recording`;
     const { size } = await Deno.stat(path);
@@ -109,7 +110,7 @@ test("an unfinished run is an error with file and offset, unless --unfinished is
   });
 });
 
-test("a restart after a crash shows whether the previous segment is complete", async () => {
+landingTest("a restart after a crash shows whether the previous segment is complete", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/crashed`;
     const first = `${path}/00000001.recording`;
@@ -263,7 +264,7 @@ test("segments passed individually form one recording, in the given order", asyn
   });
 });
 
-test("an export replays like its source", async () => {
+landingTest("an export replays like its source", async () => {
   await inFolder(async (folder) => {
     for (const name of ["one.jsonl", "one.jsonl.gz"]) {
       const path = `${folder}/${name}`;
@@ -281,7 +282,7 @@ test("an export replays like its source", async () => {
   });
 });
 
-test("truncated or corrupt gzipped JSON Lines are reported with file and line", async () => {
+landingTest("truncated or corrupt gzipped JSON Lines are reported with file and line", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/one.jsonl.gz`;
     assertEquals((await run(exportRecording, [`${folder}/one`], { out: path })).code, 0);
@@ -299,7 +300,7 @@ test("truncated or corrupt gzipped JSON Lines are reported with file and line", 
   });
 });
 
-test("one recording is exported to the output, several to a folder", async () => {
+landingTest("one recording is exported to the output, several to a folder", async () => {
   await inFolder(async (folder) => {
     const { code, out } = await run(exportRecording, [`${folder}/two`], {});
     assertEquals(code, 0);

@@ -15,6 +15,7 @@ import { observable } from "../../runtime/wire/round_trip.ts";
 import * as samples from "../../runtime/wire/samples.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 20, compactEvery: 10 });
 const LINES = await linesOf(
@@ -153,7 +154,7 @@ Deno.test("errors name the file, line and field", async () => {
   );
 });
 
-Deno.test("missing, duplicated or truncated lines are errors", async () => {
+landingTest("missing, duplicated or truncated lines are errors", async () => {
   for (let at = 0; at < LINES.length; at++) {
     await assertFails(LINES.toSpliced(at, 1), /^run.jsonl:\d+: /);
     await assertFails(LINES.slice(0, at), /^run.jsonl:\d+: the (recording is truncated here|file is empty)/);

@@ -30,6 +30,7 @@ import { Writer } from "../../../effects/runtime/wire/writer.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../support/either.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 30, compactEvery: 10 });
 const DISK = await record([NODE_RUN], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 });
@@ -59,7 +60,7 @@ Deno.test("every record has its file position", async () => {
   assertEquals(at, WHOLE.length);
 });
 
-Deno.test("a truncated run is read up to its last complete record and ends in a Cut", async () => {
+landingTest("a truncated run is read up to its last complete record and ends in a Cut", async () => {
   const whole = texts(await recordsOn(DISK));
   for (let length = WHOLE.length - 1; length >= 8; length -= 13) {
     const outcome = await attempt([file(1, WHOLE.slice(0, length))]);
@@ -113,7 +114,7 @@ Deno.test("a truncated segment is an error if the run continues", async () => {
   }
 });
 
-Deno.test("a flipped bit is reported with file and offset", async () => {
+landingTest("a flipped bit is reported with file and offset", async () => {
   for (let at = 0; at < WHOLE.length; at++) {
     const damaged = WHOLE.with(at, WHOLE[at] ^ (1 << (at % 8)));
     const error = await assertFails([file(1, damaged)], /^00000001\.recording at byte \d+: /);
@@ -294,7 +295,7 @@ Deno.test("after a restart, the Cut says whether the previous file is complete",
   }
 });
 
-Deno.test("a file whose size changed since the restart is an error", async () => {
+landingTest("a file whose size changed since the restart is an error", async () => {
   const cut = frames(V1, [segment({}), keyframe({}), steps(0, 2)]);
   const closed = makeSegment({});
   for (const whole of [cut, closed]) {

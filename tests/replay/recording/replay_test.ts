@@ -5,7 +5,7 @@ import type { Difference, PlacedRecord, RecordingRecord } from "../../../effects
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import type { RunSummary } from "../../../effects/replay/recording/summary.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, singleNodeRun } from "./node_runs.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 60, compactEvery: 20 });
 const RECORDS = await recordsOn(await record([NODE_RUN], { keyframeEvery: 100, msPerStep: 10 }));
@@ -108,7 +108,7 @@ Deno.test("an entry that diverges only in the log is reported at its step", asyn
   assertEquals([difference.step, difference.what], [at, "state"]);
 });
 
-Deno.test("the full state hash catches what the per-step digest misses", async () => {
+landingTest("the full state hash catches what the per-step digest misses", async () => {
   // An in-flight queue with different contents but the same count, bytes and first element.
   const nodeRuns = randomNodeRuns(40).flatMap((nodeRuns) => nodeRuns).filter(({ steps }) =>
     steps.some(({ after }) => queueOf(after))
@@ -167,7 +167,7 @@ Deno.test("a keyframe that differs from the replayed state is reported", async (
   assertEquals(found[0].place, place);
 });
 
-Deno.test("replaying from any segment gives the same result", async () => {
+landingTest("replaying from any segment gives the same result", async () => {
   const records = await recordsOn(await record([NODE_RUN], { segmentBytes: 1_500, msPerStep: 10 }));
   const { seen: all } = await replayed(records);
   const begins = records.flatMap(({ record }, i) => record.type === "Segment" ? [i] : []);
@@ -219,7 +219,7 @@ Deno.test("the summary counts a run's events", async () => {
   });
 });
 
-longTest("the summary matches the events of random runs", async () => {
+releaseTest("the summary matches the events of random runs", async () => {
   const total = { elected: 0, refused: 0, rejected: 0, snapshotsSent: 0, configurations: 0 };
   const reasons = new Set<string>();
   for (const nodeRuns of randomNodeRuns(60)) {

@@ -7,7 +7,7 @@ import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import type { NodeRunStep } from "./instant_cluster.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, serializeSteps } from "./node_runs.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 const RUNS = times(40, 8);
@@ -17,7 +17,7 @@ const SMALL = { hashEvery: 5, keyframeEvery: 13, segmentBytes: 2_000, msPerStep:
 
 const CLUSTERS = randomNodeRuns(RUNS);
 
-Deno.test("a recording replays to the same states and outboxes", async () => {
+landingTest("a recording replays to the same states and outboxes", async () => {
   let steps = 0;
   for (const nodeRuns of ofEachNode()) {
     const { replayer, seen: got } = await replayed(await recordsOn(await record(nodeRuns, SMALL)));
@@ -30,7 +30,7 @@ Deno.test("a recording replays to the same states and outboxes", async () => {
   assert(steps > times(3_000), `${steps} steps`);
 });
 
-longTest("an export replays to the same states and outboxes", async () => {
+releaseTest("an export replays to the same states and outboxes", async () => {
   for (const payloads of ["full", "hash", "none"] as const) {
     for (const nodeRuns of ofEachNode(times(20, 4))) {
       const records = await recordsOn(await record(nodeRuns, { ...SMALL, payloads }));
@@ -44,7 +44,7 @@ longTest("an export replays to the same states and outboxes", async () => {
 });
 
 for (const payloads of ["hash", "none"] as const) {
-  Deno.test(`payload mode "${payloads}" replays identically except for payloads`, async () => {
+  landingTest(`payload mode "${payloads}" replays identically except for payloads`, async () => {
     let leftOut = 0;
     for (const nodeRuns of ofEachNode(times(25, 5))) {
       const records = await recordsOn(await record(nodeRuns, { ...SMALL, payloads }));

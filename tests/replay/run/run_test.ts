@@ -5,8 +5,9 @@ import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
 import { chaos } from "../stories/chaos.ts";
+import { landingTest } from "../../support/tiers.ts";
 
-Deno.test("runs round-trip through a recording and replay", async () => {
+landingTest("runs round-trip through a recording and replay", async () => {
   for (const runs of chaos(3, 3).values()) {
     const lines = linesOfRuns(runs);
     const records = [];
@@ -17,7 +18,7 @@ Deno.test("runs round-trip through a recording and replay", async () => {
   }
 });
 
-Deno.test("runs read from disk have the recorded inputs", async () => {
+landingTest("runs read from disk have the recorded inputs", async () => {
   const nodeRun = singleNodeRun({ commands: 300, compactEvery: 50 });
   const records = await recordsOn(await record([nodeRun, nodeRun], { segmentBytes: 4_000, keyframeEvery: 100 }));
   const runs = await readRuns([records]);

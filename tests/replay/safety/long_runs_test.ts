@@ -15,7 +15,7 @@ import { SentMessages } from "../../../effects/replay/message_log/sent_messages.
 import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
 import { payloadHash } from "../../../effects/replay/recording/payload.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -48,7 +48,7 @@ function messagesOf(...lines: readonly string[]): readonly string[] {
   return right(checkLog(lines)).violations.map(({ message }) => message);
 }
 
-longTest("a run with more entries than the checkers keep whole", async (t) => {
+releaseTest("a run with more entries than the checkers keep whole", async (t) => {
   const { lines, nodes } = recordRun(25, 100);
   const early = lines.find((line) => line.includes('"Append"') && line.includes("command 7;")) ?? "";
   const restart = (state: unknown): string => JSON.stringify({ node: 2, state });
@@ -89,7 +89,7 @@ longTest("a run with more entries than the checkers keep whole", async (t) => {
   });
 });
 
-longTest("a host that loses entries is named after more writes than are remembered", () => {
+releaseTest("a host that loses entries is named after more writes than are remembered", () => {
   const { lines } = recordRun(3_000, 1);
   const restart = JSON.stringify({ node: 2, state: { term: 1, vote: 1, log: [{ term: 1 }] } });
   const [hint] = right(checkLog([...lines, restart])).hints;

@@ -11,6 +11,7 @@ import { setups } from "../../core/properties/setups.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -100,7 +101,7 @@ describe("Figure 8", () => {
   const assertFor = (property: (run: ReturnType<typeof figure8>) => void): void =>
     fc.assert(fc.property(anyFigure8.map(figure8), property), { seed: 8, numRuns: times(500, 20) });
 
-  it("fails at the commit of the older entry, and again where that entry is replaced", () => {
+  it("fails at the commit of the older entry, and again where that entry is replaced", LANDING, () => {
     assertFor(({ commit, overwritten, replicated }) => {
       const line = replicated.length + 1;
       assertEquals(check(...replicated, commit).violations.map((one) => [one.line, one.rule]), [
@@ -112,7 +113,7 @@ describe("Figure 8", () => {
     });
   });
 
-  it("passes if the leader does not commit, or first replicates an entry of its term", () => {
+  it("passes if the leader does not commit, or first replicates an entry of its term", LANDING, () => {
     assertFor(({ commit, overwritten, ownEntry, replicated }) => {
       assertEquals(rulesOf(...replicated, ...overwritten), []);
       assertEquals(rulesOf(...replicated, ...ownEntry, commit), []);
@@ -231,7 +232,7 @@ describe("after a message differs from the reducer", () => {
   });
 });
 
-describe("a correct run whose log omits inputs", () => {
+describe("a correct run whose log omits inputs", LANDING, () => {
   const OMITTED = [["Tick"], ["Campaign"], ["Propose"], ["ApplyConfChange"], [
     "Tick",
     "Campaign",

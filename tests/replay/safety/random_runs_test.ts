@@ -16,6 +16,7 @@ import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { etcdJson } from "../foreign/go_formats.ts";
 import { FAULTS } from "../stories/faults.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const BATCH = 50;
 
@@ -65,7 +66,7 @@ function assertClean(lines: readonly string[], label: string): LogReport | null 
 
 // Each batch is a top-level test, so that it has its own timeout.
 for (let first = 0; first < times(1_000, 1); first += BATCH) {
-  describe(`correct random runs from seed ${first}`, () => {
+  describe(`correct random runs from seed ${first}`, LANDING, () => {
     it("yield no violation, whole or cut at either end", () => {
       let complete = 0;
       for (let seed = first; seed < first + times(BATCH, 4); seed++) {
@@ -88,7 +89,7 @@ for (let first = 0; first < times(1_000, 1); first += BATCH) {
 }
 
 describe("random runs in etcd's format", () => {
-  it("open as timelines", async () => {
+  it("open as timelines", LANDING, async () => {
     for (let seed = 1; seed < times(60, 4); seed += 2) {
       const { foreign } = logsOf(seed, setupOf(seed));
       for (const lines of foreign.length < 40 ? [] : [foreign, foreign.slice(foreign.length >> 1)]) {

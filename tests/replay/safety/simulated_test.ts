@@ -6,11 +6,11 @@ import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { counterApp, proposals } from "../../testing/sim/setup.ts";
 
 for (const [name, faults] of Object.entries(PROFILES)) {
-  longTest(`the log of a simulation with profile ${name} has no violation`, async () => {
+  releaseTest(`the log of a simulation with profile ${name} has no violation`, async () => {
     for (const seed of [1, 2]) {
       const lines: string[] = [];
       const writer = new LogWriter();

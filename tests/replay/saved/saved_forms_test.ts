@@ -7,7 +7,7 @@ import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { PRINTERS, runOf } from "../foreign/printed_runs.ts";
 import { filePerNode, MISTAKES, recordRun } from "../message_log/recorded_runs.ts";
@@ -142,7 +142,7 @@ async function compare(saved: Saved, isCorrect: boolean, label: string): Promise
 
 const SEEDS = Array.from({ length: times(600, 30) }, (_, i) => i + 1);
 
-longTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
+landingTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
   const counts = { runs: 0, weakened: 0, ambiguous: 0 };
   for (const seed of SEEDS) {
     const random = randomFrom(seed);
@@ -182,7 +182,7 @@ const FOREIGN = [
   "Maelstrom's messages",
 ];
 
-longTest("another Raft's log keeps its verdict, or is called incomplete", async () => {
+landingTest("another Raft's log keeps its verdict, or is called incomplete", async () => {
   const counts = { runs: 0, weakened: 0 };
   for (const seed of SEEDS) {
     const random = randomFrom(seed);

@@ -19,7 +19,7 @@ import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";
 import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 500 });
 const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
@@ -64,7 +64,7 @@ Deno.test("without simplifying, lines stay as they were recorded", () => {
   }
 });
 
-longTest("a long script of one node may begin in the middle", () => {
+landingTest("a long script of one node may begin in the middle", () => {
   const long = runOf(NODE_RUN.first, singleNodeRun({ commands: 2_000 }).steps.map(({ message }) => message));
   const property: Property = () => ({ after }) => after.commit === 1_800 ? "it is" : null;
   const shrunk = shrink(scriptOf(long), property, { tries: 500 });

@@ -21,16 +21,13 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { applied } from "../../testing/mutants/copy.ts";
 import { patchesOf } from "../../testing/mutants/mutant.ts";
 import { MUTANTS } from "../../testing/mutants/mutants.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { type NodeRun, recordOn } from "../recording/node_runs.ts";
 import { chaoticNodeRuns } from "./chaos.ts";
 import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { FAULTS } from "./faults.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
-
-const test = testsThatNeed("read", "write");
 
 /** In this run each of the faults makes a difference. */
 const NODE_RUNS = chaoticNodeRuns(28);
@@ -38,7 +35,7 @@ const NODE_RUNS = chaoticNodeRuns(28);
 /** The recordings, in one directory per node. */
 const DISK = await recorded();
 
-test("the reference run covers every kind of fault and replays without differences", async () => {
+landingTest("the reference run covers every kind of fault and replays without differences", async () => {
   await inRecordings(async (folder) => {
     const { code, json } = await replay(folder);
     const { configurations, elected, runs, snapshotsMade, steps } = json.total;
@@ -53,11 +50,11 @@ test("the reference run covers every kind of fault and replays without differenc
   });
 });
 
-for (const [i, { left, name, step }] of FAULTS.entries()) {
+for (const { left, name, step } of FAULTS) {
   let walked: readonly Divergence[] | null = null;
   const allWrong = (): readonly Divergence[] => walked ??= firstDivergences(step);
 
-  (i < 4 ? test : longTest)(
+  landingTest(
     `"${name}" is found at the first step that it changes, in every run of every node`,
     async () => {
       const wrong = allWrong();
@@ -76,8 +73,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
   );
 
   const inputs = left === 1 ? "one input" : `${left} inputs`;
-  const register = i === 0 ? test : longTest;
-  register(`"${name}" is brought down to ${inputs}, of which a recording can be made`, async () => {
+  landingTest(`"${name}" is brought down to ${inputs}, of which a recording can be made`, async () => {
     const shrunk = shrink(scriptOf(await earliest(allWrong())), doesTheSame(step), { tries: 1_000 });
     assertExists(shrunk);
     const { length } = shrunk.script.lines;
@@ -97,7 +93,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
 }
 
 for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-append-cuts-the-log"]) {
-  longTest(`the CLI locates and shrinks the source mutation ${name}`, async () => {
+  releaseTest(`the CLI locates and shrinks the source mutation ${name}`, async () => {
     await inRecordings(async (folder) => {
       const core = await patchedCore(name, `${folder}/patched`);
       const wrong = firstDivergences(orThrow(await loadReducer(core)()));

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { sequenceDiagram } from "../../../effects/replay/explain/mermaid.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("a sequence diagram shows delivered messages, lost messages and role changes", async () => {
   assertEquals(sequenceDiagram(await timelineIn(LEADER_PARTITIONED), { from: 53, to: 76 }), [
@@ -35,7 +36,7 @@ Deno.test("a sequence diagram shows delivered messages, lost messages and role c
   ]);
 });
 
-Deno.test("diagrams of random runs are valid Mermaid syntax", async () => {
+landingTest("diagrams of random runs are valid Mermaid syntax", async () => {
   const timeline = await timelineOf(chaos(28, 4));
   const [head, ...lines] = sequenceDiagram(timeline);
   assertEquals(head, "sequenceDiagram");

@@ -14,7 +14,7 @@ import { left, right } from "../../support/either.ts";
 import { sealed } from "../recording/sealed_lines.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { randomStories, recordStory } from "../stories/timeline_story.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
@@ -44,7 +44,7 @@ async function inFolder(body: (folder: string) => Promise<void>): Promise<void> 
   await body(folder);
 }
 
-test("directories, segment files and JSON Lines yield the same timeline", async () => {
+landingTest("directories, segment files and JSON Lines yield the same timeline", async () => {
   await inFolder(async (folder) => {
     const expected = serializeTimeline(await open([`${folder}/binary`]));
     assertEquals(expected.length, STORY.steps.length);
@@ -74,7 +74,7 @@ test("a file that is not a recording is named in the error", async () => {
   });
 });
 
-test("a flipped bit anywhere in a segment is reported with file and offset", async () => {
+landingTest("a flipped bit anywhere in a segment is reported with file and offset", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/binary/2/00000001.recording`;
     const whole = await Deno.readFile(path);
@@ -94,7 +94,7 @@ test("a flipped bit anywhere in a segment is reported with file and offset", asy
   });
 });
 
-test("a flipped bit that changes a line's meaning is reported with file and line", async () => {
+landingTest("a flipped bit that changes a line's meaning is reported with file and line", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const whole = await Deno.readFile(path);
@@ -119,7 +119,7 @@ test("a flipped bit that changes a line's meaning is reported with file and line
   });
 });
 
-longTest("truncated, reordered, missing and duplicated lines are reported by line number", async () => {
+releaseTest("truncated, reordered, missing and duplicated lines are reported by line number", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
@@ -179,7 +179,7 @@ test("a step that diverges from the recording is an error unless verification is
   });
 });
 
-longTest("an etcd recording is detected by its header and opened in line order", async () => {
+releaseTest("an etcd recording is detected by its header and opened in line order", async () => {
   let length = 0;
   for (const run of await runNames(`${ETCD}examples.jsonl.gz`)) {
     const timeline = await open([`${ETCD}examples.jsonl.gz`], { run });
@@ -203,7 +203,7 @@ longTest("an etcd recording is detected by its header and opened in line order",
   assertEquals(length, 2681 + 4); // library calls plus snapshot reports
 });
 
-test("an etcd recording with several runs requires choosing one", async () => {
+landingTest("an etcd recording with several runs requires choosing one", async () => {
   const path = `${ETCD}examples.jsonl.gz`;
   const names = await runNames(path);
   assertEquals(names.length, 14);
@@ -234,7 +234,7 @@ test("an etcd recording with several runs requires choosing one", async () => {
   });
 });
 
-test("an etcd recording cannot be combined with others, and its errors name file and line", async () => {
+landingTest("an etcd recording cannot be combined with others, and its errors name file and line", async () => {
   await inFolder(async (folder) => {
     const [etcd, copy] = [`${ETCD}examples.jsonl.gz`, `${folder}/copy.jsonl`];
     const along = await openError([`${folder}/binary`, etcd]);

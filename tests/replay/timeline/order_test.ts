@@ -8,7 +8,7 @@ import { orThrow } from "../../../effects/runtime/problem.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { right } from "../../support/either.ts";
 import { recordedRun } from "../viewer/recorded_run.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 /** The timeline of a simulated run, and the true start time of each record. */
 async function simulated(
@@ -36,7 +36,7 @@ function* numbers({ length }: Timeline): Generator<number> {
   for (let number = 1; number <= length; number++) yield number;
 }
 
-longTest(
+releaseTest(
   "step times stay accurate despite duplicated messages and paused nodes",
   async () => {
     for (const [seed, faults] of [[3, PROFILES.chaos], [4, PROFILES.chaos], [3, PROFILES.network]] as const) {
@@ -55,7 +55,7 @@ longTest(
   },
 );
 
-longTest("equal messages arrive in the order in which they were sent", async () => {
+releaseTest("equal messages arrive in the order in which they were sent", async () => {
   const { timeline } = await simulated({ nodes: 3, seconds: 20, seed: 4, faults: PROFILES.network });
   const last = new Map<string, number>();
   let equal = 0;
@@ -74,7 +74,7 @@ longTest("equal messages arrive in the order in which they were sent", async () 
   assert(equal > 100, `${equal} messages were sent again and received`);
 });
 
-longTest("an undelivered message is classified as lost, receiver down or unknown", async () => {
+releaseTest("an undelivered message is classified as lost, receiver down or unknown", async () => {
   const counts = { received: 0, late: 0, lost: 0, down: 0, unknown: 0 } satisfies Record<Fate, number>;
   const { timeline } = await simulated({ nodes: 5, seconds: 30, seed: 1, faults: PROFILES.chaos });
   for (const number of numbers(timeline)) {

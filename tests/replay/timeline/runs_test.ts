@@ -12,11 +12,10 @@ import {
 } from "../../../effects/replay/recording/mod.ts";
 import { left, right } from "../../support/either.ts";
 import { importsOf } from "../../structure/cycles.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
 import { steadyCluster } from "../recording/steady_cluster.ts";
 import { randomStories, recordStory, timelineOf } from "../stories/timeline_story.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 60, compactEvery: 20 });
 const RECORDS = await recordsOn(
@@ -92,7 +91,7 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   left(await buildTimeline([]));
 });
 
-longTest("clock skew is corrected from message times", async () => {
+releaseTest("clock skew is corrected from message times", async () => {
   const [story] = randomStories(60, 80, 5).filter(({ steps }) => new Set(steps.map(({ id }) => id)).size === 3);
   const straight = await timelineOf(await recordStory(story, { hashEvery: 1, flushMs: 1, dated: true }));
   const skewed = await timelineOf(
@@ -118,7 +117,7 @@ longTest("clock skew is corrected from message times", async () => {
   }
 });
 
-longTest("a long recording supports random access, and every message has a sender", async () => {
+releaseTest("a long recording supports random access, and every message has a sender", async () => {
   const recorded = await steadyCluster({ steps: 20_000, compactEvery: 500 });
   const sources = recorded.map(({ id, segments }) => ({
     name: `node ${id}`,
@@ -144,7 +143,7 @@ longTest("a long recording supports random access, and every message has a sende
   assert(seen > 20, `${seen} states`);
 });
 
-testsThatNeed("read")("what a timeline is made of runs in browsers: nothing of it needs Deno or Node", async () => {
+landingTest("what a timeline is made of runs in browsers: nothing of it needs Deno or Node", async () => {
   const root = new URL("../../../effects/replay/timeline/build_timeline.ts", import.meta.url);
   const found = new Map<string, string>();
   const todo = [root.href];

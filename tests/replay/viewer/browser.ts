@@ -4,12 +4,12 @@ import { findRecordings } from "../../../effects/replay/open/find_recordings.ts"
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { find } from "../../examples/programs.ts";
-import { isThorough } from "../../support/long.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { useCurrentBuild } from "./current_page.ts";
+import { runsLongTests } from "../../support/tiers.ts";
 
 /** The browser's path. Undefined outside long runs, without permissions or without a browser. */
-const BROWSER_PATH = isThorough && isGranted("read", "write", "run", "env", "net") &&
+const BROWSER_PATH = runsLongTests && isGranted("read", "write", "run", "env", "net") &&
     Deno.permissions.querySync({ name: "sys" }).state === "granted"
   ? await find([
     "/usr/bin/chromium-headless-shell", // opens a page with much less CPU time than the full browser
@@ -51,7 +51,7 @@ export function inBrowser(
 ): Deno.TestDefinition {
   if (!cleans) Deno.test.afterAll(async () => await (await sharedBrowser)?.close());
   cleans = true;
-  if (BROWSER_PATH === undefined && isThorough) {
+  if (BROWSER_PATH === undefined && runsLongTests) {
     console.warn(`SKIPPED: "${name}", because there is no browser, or it may not be run.`);
   }
   return {

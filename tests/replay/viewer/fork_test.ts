@@ -6,6 +6,7 @@ import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 let opened: ReturnType<typeof demoTimeline> | null = null;
@@ -16,7 +17,7 @@ async function onlyVote(): Promise<number> {
   return secondLeader(await demo());
 }
 
-test("a fork without edits equals the original run", async () => {
+landingTest("a fork without edits equals the original run", async () => {
   const base = await demo();
   const view = new ForkedView(base, forkTimeline(base, { at: 100 }));
   assertEquals(view.length, base.length);

@@ -4,6 +4,7 @@ import { translateLogs } from "../../../effects/replay/message_log/translate.ts"
 import { buildLoggedTimeline, storiesByTest } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { inFolder } from "../../support/directory.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const STATE = "vote=0 elapsed=0 commit=0 last=1 log=[1/2] match=map[7:0 8:0]";
 const FIELDS = "LogTerm:0 Index:0 Entries:[] Commit:0 Snapshot:<nil> Reject:false";
@@ -30,16 +31,19 @@ Deno.test("each test has its own timeline, the failed one first, and a missing s
   ]);
 });
 
-Deno.test(inBrowser("the page opens the failed test and switches to another", (page) =>
-  inFolder(async (folder) => {
-    await Deno.writeTextFile(`${folder}/test.log`, LOG.join("\n"));
-    await serving([`${folder}/test.log`], async (url) => {
-      await page.goto(url);
-      await page.locator(".what", { hasText: "3 nodes" }).waitFor();
-      assertStringIncludes(await page.locator(".safety").innerText(), "in TestSplitVote");
-      await page.getByLabel("Test", { exact: true }).selectOption({ label: "TestUnaddressed (passed)" });
-      await page.locator(".what", { hasText: "2 nodes" }).waitFor();
-      assertEquals(await page.locator(".safety a").count(), 0, "the violation is not in this timeline");
-      await page.goto("about:blank");
-    });
-  })));
+Deno.test({
+  ...LANDING,
+  ...inBrowser("the page opens the failed test and switches to another", (page) =>
+    inFolder(async (folder) => {
+      await Deno.writeTextFile(`${folder}/test.log`, LOG.join("\n"));
+      await serving([`${folder}/test.log`], async (url) => {
+        await page.goto(url);
+        await page.locator(".what", { hasText: "3 nodes" }).waitFor();
+        assertStringIncludes(await page.locator(".safety").innerText(), "in TestSplitVote");
+        await page.getByLabel("Test", { exact: true }).selectOption({ label: "TestUnaddressed (passed)" });
+        await page.locator(".what", { hasText: "2 nodes" }).waitFor();
+        assertEquals(await page.locator(".safety a").count(), 0, "the violation is not in this timeline");
+        await page.goto("about:blank");
+      });
+    })),
+});

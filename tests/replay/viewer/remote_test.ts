@@ -1,7 +1,7 @@
 /** The viewer works when the package is imported over HTTP, as from a registry. */
 import { assertEquals } from "@std/assert";
 import { freeAddresses } from "../../support/ports.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 
@@ -39,7 +39,7 @@ await close();
 `;
 }
 
-longTest(
+landingTest(
   "a remotely imported viewer serves its assets without net access to their origin",
   () =>
     inFolder((folder) =>

@@ -20,6 +20,7 @@ import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
 let opened: ReturnType<typeof demoTimeline> | null = null;
@@ -29,7 +30,7 @@ function found(timeline: Awaited<ReturnType<typeof demoTimeline>>, text: string,
   return right(find(timeline, text, { from, backwards }));
 }
 
-test("all nodes start as followers in term 0", async () => {
+landingTest("all nodes start as followers in term 0", async () => {
   const { changes, nodes, input, window } = stepDetails(await demo(), 0, 28);
   assertEquals([input, changes], ["Initial state", []]);
   assertEquals(nodes.map(({ id, role, running, term }) => [id, role, running, term]), [
@@ -56,7 +57,7 @@ test("an election shows its reason, state changes and message outcomes", async (
   assertEquals(timeline.step(number).cause, moment.cause);
 });
 
-test("every step's details are cloneable and name the input", async () => {
+landingTest("every step's details are cloneable and name the input", async () => {
   const timeline = await demo();
   for (let number = 1; number <= timeline.length; number += 7) {
     const moment = stepDetails(timeline, number, 28);

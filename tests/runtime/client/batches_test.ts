@@ -13,6 +13,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { codec, type CounterClient, ServedCluster } from "./served.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const range = (count: number, first = 1) => Array.from({ length: count }, (_, i) => first + i);
 const sorted = (numbers: readonly number[]) => numbers.toSorted((a, b) => a - b);
@@ -54,7 +55,7 @@ async function withSession(
 
 const appliedBy = (served: ServedCluster, id = 1) => served.cluster.counter(id).added.filter((added) => added !== 0);
 
-Deno.test("concurrent commands share one request, and so do concurrent reads", async () => {
+landingTest("concurrent commands share one request, and so do concurrent reads", async () => {
   const served = await ServedCluster.started(1, BATCHES);
   const client = await acquainted(served);
   assertEquals((await proposeAll(served, client, Array(50).fill(1))).map(right), range(50));
@@ -64,7 +65,7 @@ Deno.test("concurrent commands share one request, and so do concurrent reads", a
   await served.cluster.close();
 });
 
-Deno.test("a burst that times out without batches names the option, and a single call does not", async () => {
+landingTest("a burst that times out without batches names the option, and a single call does not", async () => {
   const clock = new SimulatedClock();
   const hang = (_: string, { signal }: RequestInit) =>
     new Promise<Response>((_, reject) => signal?.addEventListener("abort", reject));
@@ -106,28 +107,31 @@ Deno.test("without the option, a node refuses batches", async () => {
   await served.cluster.close();
 });
 
-Deno.test("after a failover, a node without the option gets the batch's commands singly, and applies each once", async () => {
-  for (const warmUp of [0, 100]) { // with keys, and in a session
-    const served = await ServedCluster.started(2, BATCHES);
-    const { clock, nodes } = served.cluster;
-    const client = await acquainted(served);
-    (await proposeAll(served, client, Array(warmUp).fill(0))).forEach(right);
-    const leader = (await served.cluster.leader()).id;
-    const other = clientHandler(nodes.get(3 - leader)!, { codec, clock, insecure: true });
-    const bodies: number[] = [];
-    served.between = async (request, node) => {
-      if (new URL(request.url).hostname !== `node-${leader}`) {
-        bodies.push(await request.clone().json());
-        return await other(request);
-      }
-      await node(request);
-      throw new TypeError("the response is lost");
-    };
-    assertEquals((await proposeAll(served, client, [1, 2, 3])).map(right), [1, 3, 6]);
-    assertEquals([bodies, appliedBy(served, leader)], [[1, 2, 3], [1, 2, 3]]);
-    await served.cluster.close();
-  }
-});
+landingTest(
+  "after a failover, a node without the option gets the batch's commands singly, and applies each once",
+  async () => {
+    for (const warmUp of [0, 100]) { // with keys, and in a session
+      const served = await ServedCluster.started(2, BATCHES);
+      const { clock, nodes } = served.cluster;
+      const client = await acquainted(served);
+      (await proposeAll(served, client, Array(warmUp).fill(0))).forEach(right);
+      const leader = (await served.cluster.leader()).id;
+      const other = clientHandler(nodes.get(3 - leader)!, { codec, clock, insecure: true });
+      const bodies: number[] = [];
+      served.between = async (request, node) => {
+        if (new URL(request.url).hostname !== `node-${leader}`) {
+          bodies.push(await request.clone().json());
+          return await other(request);
+        }
+        await node(request);
+        throw new TypeError("the response is lost");
+      };
+      assertEquals((await proposeAll(served, client, [1, 2, 3])).map(right), [1, 3, 6]);
+      assertEquals([bodies, appliedBy(served, leader)], [[1, 2, 3], [1, 2, 3]]);
+      await served.cluster.close();
+    }
+  },
+);
 
 for (const batches of [false, true]) {
   Deno.test(`each call is sent with the token of its caller (batches: ${batches})`, async () => {
@@ -149,17 +153,20 @@ for (const batches of [false, true]) {
     await served.cluster.close();
   });
 
-  Deno.test(`a client that keeps writing does not fill the table of idempotency keys (batches: ${batches})`, async () => {
-    const served = await ServedCluster.started(1, { batches });
-    await served.cluster.stop(1);
-    await served.start(1, { sessions: { entries: 1_000_000, sessions: 10_000, max: 200 } });
-    await served.cluster.leader();
-    const client = served.client({ timeoutMs: 1_000 });
-    for (let round = 0; round < 6; round++) (await proposeAll(served, client, Array(50).fill(1))).forEach(right);
-    for (let i = 0; i < 200; i++) right(await served.cluster.waitFor(client.propose(1)));
-    assertEquals(served.cluster.counter(1).value, 500);
-    await served.cluster.close();
-  });
+  landingTest(
+    `a client that keeps writing does not fill the table of idempotency keys (batches: ${batches})`,
+    async () => {
+      const served = await ServedCluster.started(1, { batches });
+      await served.cluster.stop(1);
+      await served.start(1, { sessions: { entries: 1_000_000, sessions: 10_000, max: 200 } });
+      await served.cluster.leader();
+      const client = served.client({ timeoutMs: 1_000 });
+      for (let round = 0; round < 6; round++) (await proposeAll(served, client, Array(50).fill(1))).forEach(right);
+      for (let i = 0; i < 200; i++) right(await served.cluster.waitFor(client.propose(1)));
+      assertEquals(served.cluster.counter(1).value, 500);
+      await served.cluster.close();
+    },
+  );
 
   Deno.test(`commands that may have been applied do not restart when their session expires (batches: ${batches})`, () =>
     withSession(
@@ -209,7 +216,7 @@ Deno.test("an expired idempotency key leaves the outcome unknown, because an ear
   await served.cluster.close();
 });
 
-Deno.test("a burst has at most 1,024 requests in flight, and a waiting call still ends on time", async () => {
+landingTest("a burst has at most 1,024 requests in flight, and a waiting call still ends on time", async () => {
   const clock = new SimulatedClock();
   let [inFlight, peak] = [0, 0];
   const fetch = async (): Promise<Response> => {
@@ -251,7 +258,7 @@ Deno.test("a node that refuses sessions gets idempotency keys", () =>
     { batches: false },
   ));
 
-Deno.test("calls that are aborted just as their batch is refused still end", async () => {
+landingTest("calls that are aborted just as their batch is refused still end", async () => {
   const served = await ServedCluster.started(1, BATCHES);
   for (let microtasks = 0; microtasks < 40; microtasks++) {
     const controller = new AbortController();
@@ -324,7 +331,7 @@ Deno.test("a batch larger than the node's queue completes in parts", async () =>
   await served.cluster.close();
 });
 
-Deno.test("large answers arrive in several responses", async () => {
+landingTest("large answers arrive in several responses", async () => {
   const padded = { ...codec.answer, encode: (n: number) => new TextEncoder().encode(`${n}`.padEnd(1_500_000)) };
   const served = await ServedCluster.started(1, { ...BATCHES, codec: { ...codec, answer: padded } });
   const client = await acquainted(served);
@@ -347,7 +354,7 @@ Deno.test("a session of a cluster that was recreated is not confused with a new 
     assertEquals((await proposeAll(served, client, [10, 20])).map(right), [13, 33]);
   }));
 
-Deno.test("a session that expired while idle is replaced", async () => {
+landingTest("a session that expired while idle is replaced", async () => {
   for (const commands of [[1], [1, 2]]) {
     const served = await ServedCluster.started(1, BATCHES);
     await served.cluster.stop(1);
@@ -393,7 +400,7 @@ Deno.test("requests that hang do not hold back later calls", () =>
 
 for (let seed = 1; seed <= times(20, 2); seed++) {
   const options = { batches: seed % 2 === 1 };
-  Deno.test(`commands apply once despite lost and repeated requests and a crash (seed ${seed})`, () =>
+  landingTest(`commands apply once despite lost and repeated requests and a crash (seed ${seed})`, () =>
     withSession(
       async (served, client) => {
         const [random, { cluster }] = [seededRandom(seed), served];

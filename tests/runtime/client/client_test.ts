@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { connect } from "../../../effects/runtime/client/connect.ts";
 import { left, right } from "../../support/either.ts";
 import { codec, ServedCluster } from "./served.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("a client proposes, reads and follows the leader hint", async () => {
   const served = await ServedCluster.started(3);
@@ -19,7 +20,7 @@ Deno.test("a client proposes, reads and follows the leader hint", async () => {
   await served.cluster.close();
 });
 
-Deno.test("every command is applied once, also when the leader is lost in the middle", async () => {
+landingTest("every command is applied once, also when the leader is lost in the middle", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const client = served.client({ timeoutMs: 30_000 });
@@ -118,7 +119,7 @@ Deno.test("the error at the deadline says whether the command may have been appl
   await cluster.close();
 });
 
-Deno.test("a last-moment retry does not turn a rejection into a timeout", async () => {
+landingTest("a last-moment retry does not turn a rejection into a timeout", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const { id } = await cluster.leader();
@@ -144,7 +145,7 @@ Deno.test("a read that misses its deadline fails with Timeout", async () => {
   await cluster.close();
 });
 
-Deno.test("if no node responds, the error reports the longest wait", async () => {
+landingTest("if no node responds, the error reports the longest wait", async () => {
   const served = await ServedCluster.started(3);
   served.between = () => new Promise(() => {});
   const { message } = left(await served.cluster.waitFor(served.client({ timeoutMs: 3_000 }).propose(1)));
@@ -152,7 +153,7 @@ Deno.test("if no node responds, the error reports the longest wait", async () =>
   await served.cluster.close();
 });
 
-Deno.test("an impatient caller does not move the other callers off a healthy node", async () => {
+landingTest("an impatient caller does not move the other callers off a healthy node", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const host = `node-${(await cluster.leader()).id}`;

@@ -6,6 +6,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../support/either.ts";
 import { Counter } from "../node/counter.ts";
 import { type CounterClient, ServedCluster } from "./served.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 type Event = ClientWatchEvent<number, number>;
 
@@ -30,7 +31,7 @@ const commands = (events: readonly Event[]): readonly number[] =>
   events.flatMap((event) => event.type === "Applied" ? [event.command] : []);
 const adds = (by: number) => (event: Event): boolean => event.type === "Applied" && event.command === by;
 
-Deno.test("a watch delivers each command once and in order despite crashes and broken connections", async () => {
+landingTest("a watch delivers each command once and in order despite crashes and broken connections", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   let opened = 0;
@@ -84,7 +85,7 @@ Deno.test("a watch on a compacted log starts with Snapshot or Missed", async () 
   await cluster.close();
 });
 
-Deno.test("a watch fails over from a silent or partitioned node", async () => {
+landingTest("a watch fails over from a silent or partitioned node", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const { id } = await cluster.follower();

@@ -6,6 +6,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { ServedCluster } from "./served.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A client operation: the number to add, or 0 for a read. */
 interface Asked {
@@ -17,7 +18,7 @@ interface Asked {
 }
 
 for (let seed = 1; seed <= times(50, 2); seed++) {
-  Deno.test(`client histories are linearizable and apply each command once (seed ${seed})`, async () => {
+  landingTest(`client histories are linearizable and apply each command once (seed ${seed})`, async () => {
     const random = seededRandom(seed);
     const served = await ServedCluster.started(3, {}, seed);
     const { cluster } = served;

@@ -9,6 +9,7 @@ import { planRecovery, runRecovery } from "../../../effects/kv/operations/recove
 import { Counter } from "../node/counter.ts";
 import { left, right } from "../../support/either.ts";
 import { codec, ServedCluster } from "./served.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** Collects commands, the types of other events, and "end". */
 function collect(events: AsyncIterable<ClientWatchEvent<number, number>>): readonly (number | string)[] {
@@ -52,7 +53,7 @@ describe("client retries", () => {
 });
 
 describe("watches", () => {
-  it("leave a partitioned learner for a member that they discovered", async () => {
+  it("leave a partitioned learner for a member that they discovered", LANDING, async () => {
     const served = await ServedCluster.started(3);
     const { cluster } = served;
     const [leader, { id }] = [await cluster.leader(), await cluster.follower()];
@@ -90,7 +91,7 @@ describe("watches", () => {
     assertEquals(seen, [[7], ["Missed"]]);
   });
 
-  it("report one gap after a recovery that reuses their log index", async () => {
+  it("report one gap after a recovery that reuses their log index", LANDING, async () => {
     const served = await ServedCluster.started(3);
     const { cluster } = served;
     const [leader, survivor] = [await cluster.leader(), await cluster.follower()];

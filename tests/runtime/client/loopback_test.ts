@@ -14,6 +14,7 @@ import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { Cluster } from "../node/cluster.ts";
 import { codec } from "./served.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A node with its HTTP server. */
 interface Served {
@@ -27,7 +28,7 @@ const timeoutMs = 100_000;
 
 /** Registers a test with three nodes and their servers. The nodes run on simulated time, so load causes no election. */
 function clusterTest(name: string, fn: (served: readonly Served[]) => Promise<void>): void {
-  testsThatNeed("net")(name, async () => {
+  landingTest(name, async () => {
     const cluster = new Cluster(3, 1);
     const { clock } = cluster;
     const served: Served[] = [];

@@ -4,6 +4,7 @@ import type { ClientWatchEvent, Logger } from "../../../effects/runtime/client/m
 import { right } from "../../support/either.ts";
 import { Cluster } from "../node/cluster.ts";
 import { ServedCluster } from "./served.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** Collects commands, rejection reasons, other event types, and how the watch ended. */
 function collect(events: AsyncIterable<ClientWatchEvent<number, number>>): readonly (number | string)[] {
@@ -24,7 +25,7 @@ class StallCounter implements Logger {
   }
 }
 
-describe("a node's watch", () => {
+describe("a node's watch", LANDING, () => {
   it("survives an idle period and an election, but fails on a removed node with failOnStall", async () => {
     const cluster = await Cluster.started(5);
     const node = await cluster.follower();

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { certificateName, memoryStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
 import { expiryAlarm } from "../../../effects/runtime/diagnosis/observation.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { alarmsOf } from "../node/cluster.ts";
 import { Counter } from "../node/counter.ts";
@@ -20,7 +20,7 @@ Deno.test("the expiry alarm spares short-lived certificates until their last ten
   assertEquals([isRaised(1, 0.05), isRaised(90, 8), isRaised(3_650, 29), isRaised(90, -1)], [true, true, true, true]);
 });
 
-longTest("a node starts with an expired certificate, and reports it until the file is replaced", async () => {
+releaseTest("a node starts with an expired certificate, and reports it until the file is replaced", async () => {
   const directory = tempDirectory();
   const authority = makeAuthority("test");
   const [listen] = freeAddresses(1);

@@ -4,15 +4,14 @@ import { fileURLToPath } from "node:url";
 import { type Disk, fileStorage, memoryDisk, replicate, type Storage } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
-import { isGranted } from "../../support/permissions.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "../status/screen.ts";
 
 // Windows does not let anybody delete or move the directory of an open file.
-const test = isGranted("read", "write") && Deno.build.os !== "windows" ? Deno.test : Deno.test.ignore;
+const test = Deno.build.os !== "windows" ? landingTest : Deno.test.ignore;
 
 const CONFIG = fileURLToPath(new URL("../../../deno.json", import.meta.url));
 
@@ -95,7 +94,7 @@ test("a custom disk, a deleted lock and a directory without access raise no alar
   Deno.chmodSync(`${root}/closed`, 0o700);
 });
 
-longTest("narrow permissions raise no alarm, also if they are revoked, and do not hide a deletion", async () => {
+releaseTest("narrow permissions raise no alarm, also if they are revoked, and do not hide a deletion", async () => {
   const root = tempDirectory();
   const program = `
     import { fileStorage, replicate } from "${new URL("../../../mod.ts", import.meta.url)}";
@@ -121,7 +120,7 @@ longTest("narrow permissions raise no alarm, also if they are revoked, and do no
   }
 });
 
-longTest(
+releaseTest(
   "a file with a relative path counts as deleted only if neither that path nor the absolute one finds it",
   async () => {
     const root = tempDirectory();

@@ -7,7 +7,7 @@ import { decodeReport } from "../../../effects/runtime/diagnosis/node_report.ts"
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import { reportJson } from "../../../effects/runtime/monitor/status.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 
 async function started() {
@@ -32,7 +32,7 @@ function silencesOf(peer: number, members: readonly ClusterMember[]): string {
   return silences.map(describeFinding).join("\n");
 }
 
-longTest("a silence that ends with a removal says so", async () => {
+releaseTest("a silence that ends with a removal says so", async () => {
   const { clock, isolate, leaver, others, run, start } = await started();
   isolate(leaver.node.id);
   await run(start(4));
@@ -40,7 +40,7 @@ longTest("a silence that ends with a removal says so", async () => {
   assertMatch(silencesOf(leaver.node.id, others), /heard nothing.*removed/);
 });
 
-longTest("a silence that ended is not blamed for a later departure", async () => {
+landingTest("a silence that ended is not blamed for a later departure", async () => {
   const { clock, isolate, leaver, network, others, run } = await started();
   const { id } = leaver.node;
   isolate(id);
@@ -54,7 +54,7 @@ longTest("a silence that ended is not blamed for a later departure", async () =>
   assertNotMatch(silencesOf(id, [leader]), /then removed/);
 });
 
-longTest("a slow joiner does not miss a founder that left before it came", async () => {
+landingTest("a slow joiner does not miss a founder that left before it came", async () => {
   const { clock, isolate, leaver, others, run, start } = await started();
   await run(leaver.close());
   const joiner = await run(start(4));

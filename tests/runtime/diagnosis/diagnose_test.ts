@@ -4,7 +4,7 @@ import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/dia
 import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { FaultyCluster } from "./faulty_cluster.ts";
 
 /** Injects a fault and returns the members that send no report afterwards. */
@@ -265,10 +265,10 @@ const LONG: typeof SHORT = {
 };
 
 for (const [what, [inject, ...expected]] of Object.entries(SHORT)) {
-  Deno.test(`diagnoses ${what}`, diagnoses(inject, expected));
+  landingTest(`diagnoses ${what}`, diagnoses(inject, expected));
 }
 for (const [what, [inject, ...expected]] of Object.entries(LONG)) {
-  longTest(`diagnoses ${what}`, diagnoses(inject, expected));
+  releaseTest(`diagnoses ${what}`, diagnoses(inject, expected));
 }
 
 function diagnoses(inject: Incident, expected: readonly string[]): () => Promise<void> {
@@ -287,7 +287,7 @@ function diagnoses(inject: Incident, expected: readonly string[]): () => Promise
   };
 }
 
-Deno.test("a node that restarts alone reports its missing peers at once, with a next step", async () => {
+landingTest("a node that restarts alone reports its missing peers at once, with a next step", async () => {
   const world = await FaultyCluster.started();
   for (const id of [1, 2, 3]) world.kill(id);
   await world.start(1);

@@ -1,10 +1,10 @@
 // A suspend stops the monotonic clock, so the node sees only a jump of its date, as it does when its clock is set.
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { FaultyCluster } from "./faulty_cluster.ts";
 
 for (const role of ["leader", "follower"] as const) {
-  longTest(`two suspends of a ${role} are stalls, and no fault of the network`, async () => {
+  releaseTest(`two suspends of a ${role} are stalls, and no fault of the network`, async () => {
     const faulty = await FaultyCluster.started();
     const { id } = await faulty.cluster[role]();
     for (const ms of [20_000, 6_000]) {
@@ -16,7 +16,7 @@ for (const role of ["leader", "follower"] as const) {
     assertEquals(findings.map((text) => text.includes(`${id} stalled`)), [true, true], findings.join("\n"));
   });
 
-  longTest(`a clock step on a ${role} is no stall, even at the end of a partition of that length`, async () => {
+  landingTest(`a clock step on a ${role} is no stall, even at the end of a partition of that length`, async () => {
     const faulty = await FaultyCluster.started();
     const { id } = await faulty.cluster[role]();
     faulty.machine(id).clockErrorMs += 5_000;

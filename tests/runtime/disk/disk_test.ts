@@ -6,7 +6,7 @@ import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { some } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runDeno, runProcess } from "../../support/process.ts";
@@ -146,7 +146,7 @@ everyDisk("rejects operations on a closed file", (disk) => {
   assertEquals(assertThrows(() => file.size(), DiskError).kind, "Failed");
 });
 
-longTest("under a tight limit, the reserve leaves most descriptors to the program", async () => {
+landingTest("under a tight limit, the reserve leaves most descriptors to the program", async () => {
   if (Deno.build.os === "windows") return;
   const program = `
     import fs from "node:fs";
@@ -163,7 +163,7 @@ longTest("under a tight limit, the reserve leaves most descriptors to the progra
   assertEquals(stdout.trim(), "12", stderr);
 });
 
-longTest("systemDisk() reports a full disk", async () => {
+landingTest("systemDisk() reports a full disk", async () => {
   // Deno opens a device only with all permissions, hence the subprocess.
   const disk = new URL("../../../effects/runtime/disk/system_disk.ts", import.meta.url);
   const code = `import { systemDisk } from "${disk}";
@@ -195,7 +195,7 @@ onDisk("systemDisk() creates its root directory", () => {
   assertEquals(disk.list(""), ["file"]);
 });
 
-longTest("systemDisk() uses a file during its fsync, and creates others, while no descriptor is free", async () => {
+landingTest("systemDisk() uses a file during its fsync, and creates others, while no descriptor is free", async () => {
   if (Deno.build.os === "windows") return;
   const program = `
     import { openSync } from "node:fs";

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { bundleFor } from "../../examples/bundle.ts";
 import { find } from "../../examples/programs.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 import type { Served } from "./closing_program.ts";
@@ -59,13 +59,16 @@ async function endOf(runtime: "deno" | "node" | "bun", program: string): Promise
   return signal === null ? code : "still running";
 }
 
-longTest("a closed process ends, at whichever stage its HTTP clients have stalled", () =>
-  inFolder(async (folder) => {
-    await bundleFor("deno", folder, "../runtime/http/closing_program.ts");
-    await Deno.rename(`${folder}/closing_program.js`, `${folder}/program.mjs`);
-    // In parallel, because each process spends most of its time waiting for the clients.
-    await Promise.all((["deno", "node", "bun"] as const).map(async (runtime) => {
-      if (runtime !== "deno" && await find([runtime]) === undefined) return console.warn(`SKIPPED: ${runtime}`);
-      assertEquals(await endOf(runtime, `${folder}/program.mjs`), 0, runtime);
-    }));
-  }));
+releaseTest(
+  "a closed process ends, at whichever stage its HTTP clients have stalled",
+  () =>
+    inFolder(async (folder) => {
+      await bundleFor("deno", folder, "../runtime/http/closing_program.ts");
+      await Deno.rename(`${folder}/closing_program.js`, `${folder}/program.mjs`);
+      // In parallel, because each process spends most of its time waiting for the clients.
+      await Promise.all((["deno", "node", "bun"] as const).map(async (runtime) => {
+        if (runtime !== "deno" && await find([runtime]) === undefined) return console.warn(`SKIPPED: ${runtime}`);
+        assertEquals(await endOf(runtime, `${folder}/program.mjs`), 0, runtime);
+      }));
+    }),
+);

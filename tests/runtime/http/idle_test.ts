@@ -7,12 +7,10 @@ import { streamReply } from "../../../effects/runtime/http/reply.ts";
 import { serveHttp } from "../../../effects/runtime/http/server.ts";
 import { parseAddress } from "../../../effects/runtime/transport/address.ts";
 import { right } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { waitFor } from "../../support/wait.ts";
+import { landingTest } from "../../support/tiers.ts";
 
-const test = testsThatNeed("net");
-
-test("abandoned connections are closed, but a download only after its end", async () => {
+landingTest("abandoned connections are closed, but a download only after its end", async () => {
   const { readable, writable } = new TransformStream<string, string>();
   const download = streamReply(readable.pipeThrough(new TextEncoderStream()), {});
   const server = right(serveHttp(

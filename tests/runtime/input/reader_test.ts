@@ -6,9 +6,7 @@ import { readLogLines } from "../../../effects/replay/open/log_files.ts";
 import { readLines } from "../../../effects/runtime/input/reader.ts";
 import { TextLines } from "../../../effects/runtime/input/text_lines.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
-
-const test = testsThatNeed("read", "write");
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("lines end in LF, CRLF or CR, wherever the chunks end", () => {
   for (const ending of ["\n", "\r\n", "\r", "\r\r\n"]) {
@@ -43,7 +41,7 @@ Deno.test("the encoding may change at any line, wherever the chunks end", () => 
 
 for (const read of [readLines, readLogLines]) {
   for (const format of ["plain", "gzipped"]) {
-    test(`${read.name} closes a ${format} file when the caller stops early`, async () => {
+    landingTest(`${read.name} closes a ${format} file when the caller stops early`, async () => {
       const random = seededRandom(1);
       const lines = Array.from({ length: 150_000 }, () => `${random.next()}\n`);
       const text = new TextEncoder().encode(`first\n${lines.join("")}`);

@@ -10,7 +10,7 @@ import {
 } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { seededRandom } from "../../../mod.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { isFullRun, times } from "../../support/times.ts";
 import { checkRuns, Deploy, failing, FAULTS, SYSTEM_CALLS, type Traits } from "./deploy_faults.ts";
 import type { Event } from "./faulty_worker.ts";
@@ -77,7 +77,7 @@ const SHORT_FORM: Readonly<Record<Runtime, readonly string[]>> = {
 };
 
 for (let seed = 1; seed <= times(2, 1) && Deno.build.os !== "windows"; seed++) {
-  longTest(`startJob survives the faults of deploys (seed ${seed})`, async () => {
+  releaseTest(`startJob survives the faults of deploys (seed ${seed})`, async () => {
     // Outside Linux, Node and Bun cannot wait for the holder of a deleted directory.
     const runtimes = INSTALLED_RUNTIMES.filter((runtime) => runtime === "deno" || Deno.build.os === "linux");
     await sideBySide(
@@ -101,7 +101,7 @@ const BARE_SHORT_FORM: Readonly<Record<string, readonly string[]>> = {
 };
 
 if (BARE_RUNTIMES.length > 0) {
-  longTest(
+  releaseTest(
     "without a common lock, a job has one holder however long it blocks",
     () =>
       sideBySide(BARE_RUNTIMES.map((runtime, i) => {
@@ -113,7 +113,7 @@ if (BARE_RUNTIMES.length > 0) {
       })),
   );
 
-  longTest(
+  releaseTest(
     "a worker in Deno and one without locks each wait for the other's block, but not for its child",
     async () => {
       await using deploy = new Deploy(BARE_RUNTIMES[0]);
@@ -130,7 +130,7 @@ if (BARE_RUNTIMES.length > 0) {
     },
   );
 
-  longTest("a holder without a socket stops once it is displaced, and leaves the log intact", async () => {
+  releaseTest("a holder without a socket stops once it is displaced, and leaves the log intact", async () => {
     await using deploy = new Deploy(BARE_RUNTIMES[0]);
     for (let count = 0; count < 2; count++) {
       await deploy.start({ ...BARE, lacksSockets: true });
@@ -161,7 +161,7 @@ for (const role of Deno.build.os === "linux" ? ["standby", "holder"] : []) {
 }
 
 if (Deno.build.os === "linux" && INSTALLED_RUNTIMES.includes("bun")) {
-  longTest("in Bun, a thread that has met a shortage of descriptors frees the lock when it ends", async () => {
+  releaseTest("in Bun, a thread that has met a shortage of descriptors frees the lock when it ends", async () => {
     await using deploy = new Deploy("bun");
     await Promise.all([deploy.start({ threads: 2 }), deploy.start({ threads: 2 })]);
     await deploy.settle();

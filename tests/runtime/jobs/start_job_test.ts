@@ -28,7 +28,7 @@ import {
   textLogger,
 } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -115,7 +115,7 @@ test("startJob's defaults yield to the program's options", () => {
   assertEquals(timing({ heartbeatMs: 50 }), [30_000, 50, true]);
 });
 
-test("a second call replaces the first, also from another copy of the module", async () => {
+landingTest("a second call replaces the first, also from another copy of the module", async () => {
   const { events, fences, local, logged, runs, settle, work } = setUp();
   const copy = await import("../../../effects/runtime/jobs/start_job.ts?copy");
   const first = startJob(local, work("first"));
@@ -132,7 +132,7 @@ test("a second call replaces the first, also from another copy of the module", a
   assertEquals(logged, []);
 });
 
-test("a local job starts and restarts without waiting for a tick", async () => {
+landingTest("a local job starts and restarts without waiting for a tick", async () => {
   const { clock: simulated, local, runs, settle, work } = setUp();
   // On a busy machine, the replay of the log outlasts its time slice.
   const random = seededRandom(1);
@@ -160,7 +160,7 @@ test("jobs with different names share a dataDir, and Git ignores only their own 
   await settle(Promise.all(jobs.map((job) => job.close())));
 });
 
-test("a standby is quiet and has no deadline", async () => {
+landingTest("a standby is quiet and has no deadline", async () => {
   const { clock, directory, events, local, logged, runs, settle, work } = setUp();
   const hold = await holdDirectory(directory, clock, new AbortController().signal);
   const job = startJob(local, work("standby"));
@@ -198,7 +198,7 @@ test("a later failure is logged, rejects stopped, and frees the directory", asyn
   await settle(next.close());
 });
 
-test("the screens name a local job and its process", async () => {
+landingTest("the screens name a local job and its process", async () => {
   const { local, runs, settle, work } = setUp();
   let attempts = 0;
   const job = startJob(
@@ -216,7 +216,7 @@ test("the screens name a local job and its process", async () => {
 
 // ---- Reloads and second jobs ----
 
-test("a reload waits for a run that outlasts close, and says so", async () => {
+landingTest("a reload waits for a run that outlasts close, and says so", async () => {
   const { clock, events, local, logged, runs, settle, work } = setUp();
   const { promise: step, resolve: finishStep } = Promise.withResolvers<void>();
   const slow: LeaderJob = async (signal, fence) => {
@@ -236,7 +236,7 @@ test("a reload waits for a run that outlasts close, and says so", async () => {
   await settle(second.close());
 });
 
-test("a reload waits only a minute for a run that never returns", async () => {
+landingTest("a reload waits only a minute for a run that never returns", async () => {
   const { clock, events, local, logged, runs, settle, work } = setUp();
   const endless: LeaderJob = async (signal, fence) => {
     await work("job")(signal, fence);
@@ -255,7 +255,7 @@ test("a reload waits only a minute for a run that never returns", async () => {
   await settle(second.close());
 });
 
-test("after close has given up on a run that never returns, a new call runs the job", async () => {
+landingTest("after close has given up on a run that never returns, a new call runs the job", async () => {
   const { local, runs, settle, work } = setUp();
   for (const count of [1, 2]) {
     const job = startJob({ ...local, jobGraceMs: 100 }, async (signal, fence) => {
@@ -267,7 +267,7 @@ test("after close has given up on a run that never returns, a new call runs the 
   }
 });
 
-test("a second job is reported, but no reload of an edited module is", async () => {
+landingTest("a second job is reported, but no reload of an edited module is", async () => {
   const { local, logged, runs, settle, work } = setUp();
   let loads = 0;
   let last: JobHandle | undefined;
@@ -291,7 +291,7 @@ test("a second job is reported, but no reload of an edited module is", async () 
   await settle(last!.close());
 });
 
-test("a second job of a cluster is reported if it has another address, or starts in the same turn", async () => {
+landingTest("a second job of a cluster is reported if it has another address, or starts in the same turn", async () => {
   const { clock, logged, runs, settle, shared, work } = setUp();
   const network = memoryNetwork(clock, seededRandom(1));
   const on = (address: string) => ({
@@ -326,7 +326,7 @@ function failingLock(code: string): Disposable {
   return stub(fs, "statSync", stat as typeof statSync);
 }
 
-test("a standby outlasts any shortage, and reports it once", async () => {
+landingTest("a standby outlasts any shortage, and reports it once", async () => {
   const { clock, directory, local, logged, runs, settle, work } = setUp();
   const hold = await holdDirectory(directory, clock, new AbortController().signal);
   const job = startJob(local, work("standby"));
@@ -356,7 +356,7 @@ test("another error rejects stopped if it lasts, or at once if the worker is mis
   hold?.release();
 });
 
-test("a member that cannot start for lack of descriptors is started again", async () => {
+landingTest("a member that cannot start for lack of descriptors is started again", async () => {
   const { clock, logged, runs, settle, shared, work } = setUp();
   const working = memoryNetwork(clock, seededRandom(1)).transport("a:1");
   const failures = [E.left({ type: "Bind", message: "Cannot listen: EMFILE" } as never)];
@@ -367,7 +367,7 @@ test("a member that cannot start for lack of descriptors is started again", asyn
   await settle(job.close());
 });
 
-test("a failed member keeps the lock until its run has returned", async () => {
+landingTest("a failed member keeps the lock until its run has returned", async () => {
   const { clock, directory, events, local, settle } = setUp();
   const { promise: step, resolve: finishStep } = Promise.withResolvers<void>();
   let signal: AbortSignal | undefined;
@@ -389,7 +389,7 @@ test("a failed member keeps the lock until its run has returned", async () => {
 // ---- A holder that only its note protects ----
 
 for (const noticed of Deno.build.os === "linux" ? ["before its next write", "within a second"] : []) {
-  test(`a displaced holder stops ${noticed}, changes no file, says why and stands by`, async () => {
+  landingTest(`a displaced holder stops ${noticed}, changes no file, says why and stands by`, async () => {
     const { clock, directory, events, local, logged, runs, settle, work } = setUp();
     const contents = () =>
       fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
@@ -416,7 +416,7 @@ for (const noticed of Deno.build.os === "linux" ? ["before its next write", "wit
 
 const [DATE, HOUR_MS] = [Date.UTC(2030, 0), 3_600_000];
 
-test("a sole member's fence falls only if both its directory and its clock go back", async () => {
+landingTest("a sole member's fence falls only if both its directory and its clock go back", async () => {
   const { at, directory, fences, local, runs, settle, work } = setUp();
   const runAt = async (hours: number): Promise<void> => {
     const job = startJob({ ...local, clock: at(DATE + hours * HOUR_MS) }, work("job"));
@@ -441,7 +441,7 @@ test("a sole member's fence falls only if both its directory and its clock go ba
   assertEquals(fences.slice(1).map((fence, i) => fence > fences[i]), [true, true, true, true, true, false]);
 });
 
-test("a local job does not wait for its election timeout after its log was rebuilt", async () => {
+landingTest("a local job does not wait for its election timeout after its log was rebuilt", async () => {
   const { at, clock, directory, local, logged, runs, settle, work } = setUp();
   for (const count of [1, 2]) {
     const job = startJob({ ...local, clock: at(DATE) }, work("job"));
@@ -460,7 +460,7 @@ test("a local job does not wait for its election timeout after its log was rebui
   await settle(job.close());
 });
 
-longTest("the fence of three members falls with older directories, and rises once all are deleted", async () => {
+releaseTest("the fence of three members falls with older directories, and rises once all are deleted", async () => {
   const { at, clock, fences, runs, settle, shared, work } = setUp();
   const [cluster, data] = [["a:1", "b:1", "c:1"], `${shared.dataDir}/data`];
   const runAt = async (hours: number): Promise<number> => {
@@ -487,7 +487,7 @@ longTest("the fence of three members falls with older directories, and rises onc
 
 // Windows cannot delete a directory with open files.
 if (Deno.build.os !== "windows") {
-  test("after its directory is deleted, the job starts again with a higher fence", async () => {
+  landingTest("after its directory is deleted, the job starts again with a higher fence", async () => {
     const { directory, events, fences, local, logged, runs, settle, work } = setUp();
     const job = startJob(local, work("job"));
     await runs(1);

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { existsSync } from "node:fs";
 import { tempDirectory } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { runProcess } from "../../support/process.ts";
 import { JobWorkers } from "./job_workers.ts";
@@ -68,7 +68,7 @@ testInRuntimes("startJob: peers do not keep a worker of node:cluster from discon
   assertEquals(stdout, "closed\nclosed\n", stderr);
 }, ["node", "bun"]);
 
-longTest("Git ignores the default directory of runOnLeader, but not a dataDir", async () => {
+releaseTest("Git ignores the default directory of runOnLeader, but not a dataDir", async () => {
   const cwd = tempDirectory();
   const [command, ...args] = [...RUNTIMES.deno(), await bundled("job_worker", import.meta.url)];
   for (const dataDir of [undefined, "own"]) {

@@ -14,6 +14,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
 import { simulatedWorld } from "../replicate/world.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 type Options = ReturnType<ReturnType<typeof simulatedWorld>["options"]>;
 
@@ -125,7 +126,7 @@ async function runStores(optionsOf: (usual: Options) => Partial<Options> | undef
 }
 
 for (const [name, { install, options, source }] of FAULTS) {
-  Deno.test(`a store and its job continue if ${name} throws`, async () => {
+  landingTest(`a store and its job continue if ${name} throws`, async () => {
     let failures = 0;
     const fail = (): never => {
       failures++;
@@ -144,7 +145,7 @@ for (const [name, { install, options, source }] of FAULTS) {
   });
 }
 
-Deno.test("a store and its job continue if asynchronous observers reject, or a tracer returns null", async () => {
+landingTest("a store and its job continue if asynchronous observers reject, or a tracer returns null", async () => {
   const reject = (): Promise<never> => Promise.reject(new Error("injected"));
   using standardError = stub(console, "error");
   await runStores(() => ({ logger: { log: reject }, tracer: { proposal: () => null as unknown as undefined } }));

@@ -1,13 +1,11 @@
 import { assertEquals } from "@std/assert";
 import { memoryNetwork, memoryStorage, runOnLeader, seededRandom, SimulatedClock } from "../../../effects/mod.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
+import { landingTest } from "../../support/tiers.ts";
 
-const test = testsThatNeed("net", "read", "write", "env");
-
-test("/live answers without a token, during discovery and without a quorum", async () => {
+landingTest("/live answers without a token, during discovery and without a quorum", async () => {
   const [clock, random, cluster] = [new SimulatedClock(), seededRandom(1), ["a:1", "b:1"]];
   const network = memoryNetwork(clock, random);
   const [listen] = freeAddresses(1);

@@ -10,7 +10,7 @@ import {
 import { type MonitorOptions, replicate, runOnLeader, StartFailure } from "../../../effects/mod.ts";
 import type { ClusterStatus } from "../../../effects/runtime/status/cluster_status.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
-import { longTest } from "../../support/long.ts";
+import { LANDING, releaseTest } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
@@ -46,7 +46,7 @@ async function watchedStores(size: number, more: Partial<MonitorOptions> = {}) {
 }
 
 describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env") }, () => {
-  it("serves probes, metrics and the overview of all members", async () => {
+  it("serves probes, metrics and the overview of all members", LANDING, async () => {
     await using cluster = await watchedStores(3, { token: "secret" });
     const leader = cluster.stores[0].node.status().leader?.id;
     for (const id of cluster.world.ids) {
@@ -141,7 +141,7 @@ describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env
     }));
 });
 
-longTest(
+releaseTest(
   "a store's backup is restored into its dataDir, and the store restarts there",
   () =>
     inFolder(async (folder) => {
@@ -167,7 +167,7 @@ longTest(
     }),
 );
 
-longTest("a process that waits for the others says so at its monitor address", () =>
+releaseTest("a process that waits for the others says so at its monitor address", () =>
   inFolder(async (folder) => {
     const [monitor, ...cluster] = freeAddresses(3);
     const start = (i: number, more = {}) =>

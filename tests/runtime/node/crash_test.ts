@@ -13,7 +13,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { Counter } from "./counter.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 type CounterNode = RaftNode<number, number, null, number>;
@@ -113,13 +113,13 @@ async function crashAt(size: number, at: number, seed: number): Promise<boolean>
   return true;
 }
 
-Deno.test("a single node keeps acknowledged writes across a crash at any point", async () => {
+landingTest("a single node keeps acknowledged writes across a crash at any point", async () => {
   let at = 0;
   while (await crashAt(1, at, 1 + at % 7)) at += times(1, 4);
   assert(at > 100, `only ${at} crashes`);
 });
 
-longTest("one of three nodes rejoins after a crash at any point", async () => {
+releaseTest("one of three nodes rejoins after a crash at any point", async () => {
   let at = 0;
   while (await crashAt(3, at, 1 + at % 5)) at += 2;
   assert(at > 50, `only ${at} crashes`);
@@ -145,7 +145,7 @@ Deno.test("a disk error stops the node, and acknowledged writes survive", async 
   }
 });
 
-Deno.test("a node with a full disk rejects writes, and acknowledged writes survive", async () => {
+landingTest("a node with a full disk rejects writes, and acknowledged writes survive", async () => {
   const run = new Run(1, 4);
   const disk = memoryDisk({ capacity: 30_000 });
   const node = await run.start(1, disk, 0);

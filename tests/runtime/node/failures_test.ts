@@ -12,6 +12,7 @@ import { opened } from "../storage/opening.ts";
 import { persistOf } from "../storage/persists.ts";
 import { Cluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("an undecodable committed entry stops the node", async () => {
   const machine = new Counter();
@@ -139,7 +140,7 @@ Deno.test("the description of a data fault includes the remedy", () => {
   assertStringIncludes(odd, "its stored state is inconsistent. Keep the data directory and the logs for a bug report");
 });
 
-Deno.test("a peer may connect while a node whose disk has failed waits for its state machine to stop", async () => {
+landingTest("a peer may connect while a node whose disk has failed waits for its state machine to stop", async () => {
   const cluster = new Cluster(3);
   let isBroken = false;
   const disk = memoryDisk({ onSync: () => isBroken ? Promise.reject(new Error("I/O error")) : Promise.resolve() });

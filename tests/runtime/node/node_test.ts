@@ -13,6 +13,7 @@ import { Cluster, withCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 import type { NodeEvent, ProposeError } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { left, right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A counter whose `apply` blocks until `release` is called. */
 class HeldCounter extends Counter {
@@ -295,7 +296,7 @@ Deno.test("a node that joins is added as a learner, catches up, and votes", asyn
   });
 });
 
-Deno.test("a follower can request a joint change of several members", async () => {
+landingTest("a follower can request a joint change of several members", async () => {
   await withCluster(3, {}, async (cluster) => {
     for (const id of [4, 5]) await cluster.start(id, { join: true });
     const follower = await cluster.follower();
@@ -316,7 +317,7 @@ Deno.test("removing the last voter is rejected", async () => {
   });
 });
 
-Deno.test("any node can remove any member without an election timeout", async () => {
+landingTest("any node can remove any member without an election timeout", async () => {
   for (const size of [2, 3]) {
     for (const [isLeader, isAsked] of [[true, true], [true, false], [false, true], [false, false]]) {
       await withCluster(size, {}, async (cluster) => {
@@ -356,7 +357,7 @@ Deno.test("a node that has lost its disk is refused until it is removed and adde
   });
 });
 
-Deno.test("a node that lost its disk is also refused by members that never met it", async () => {
+landingTest("a node that lost its disk is also refused by members that never met it", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const lost = [1, 2, 3].find((id) => id !== leader.id) ?? 0;
@@ -604,7 +605,7 @@ Deno.test("the peers option reconnects a cluster in which every node has moved",
   });
 });
 
-Deno.test("a wrong advertised address is not replicated, and the old one stays in use", async () => {
+landingTest("a wrong advertised address is not replicated, and the old one stays in use", async () => {
   await withCluster(3, {}, async (cluster) => {
     const { id } = await cluster.follower();
     const other = [1, 2, 3].find((other) => other !== id);

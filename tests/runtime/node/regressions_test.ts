@@ -12,6 +12,7 @@ import type { Parcel } from "../../../effects/runtime/transport/memory/network_c
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { right } from "../../support/either.ts";
 import { Cluster, withCluster } from "./cluster.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("a read times out while waiting for a quorum", () =>
   withCluster(3, {}, async (cluster) => {
@@ -136,7 +137,7 @@ Deno.test("an idle log is compacted again if it outgrew the limit during a snaps
   await cluster.close();
 });
 
-Deno.test("no snapshot is taken while a received one is being installed", async () => {
+landingTest("no snapshot is taken while a received one is being installed", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const cluster = new Cluster(3);
     let slow = false;
@@ -185,7 +186,7 @@ Deno.test("proposals stuck at a dead leader do not block proposals to the next",
     right(await cluster.waitFor(follower.propose(100, { timeoutMs: 2_000 })));
   }));
 
-Deno.test("a proposal is not retried while its entry can still commit", () =>
+landingTest("a proposal is not retried while its entry can still commit", () =>
   withCluster(5, {}, async (cluster) => {
     const { network } = cluster;
     const isAppend = (parcel: Parcel): boolean => parcel.type === "Message" && parcel.message.type === "Append";
@@ -334,22 +335,25 @@ Deno.test("a disk failure while receiving a snapshot stops only the receiver", a
   await cluster.close();
 });
 
-Deno.test("a restarted node remembers the incarnations of members added one by one", () =>
-  withCluster(3, {}, async (cluster) => {
-    for (const id of [4, 5]) {
-      await cluster.start(id, { join: true });
-      const leader = await cluster.leader([1, 2, 3]);
-      const added = await cluster.waitFor(leader.changeMembers({ add: new Map([[id, `node-${id}`]]) }));
-      assert(E.isRight(added), JSON.stringify(added));
-    }
-    await cluster.clock.advance(1_000);
-    await cluster.stop(1);
-    await cluster.stop(5);
-    await cluster.start(1);
-    const { applied } = (await cluster.leader([2, 3, 4])).status();
-    await cluster.applies(1, applied);
-    await refusesNewFolder(cluster, 1, 5);
-  }));
+landingTest(
+  "a restarted node remembers the incarnations of members added one by one",
+  () =>
+    withCluster(3, {}, async (cluster) => {
+      for (const id of [4, 5]) {
+        await cluster.start(id, { join: true });
+        const leader = await cluster.leader([1, 2, 3]);
+        const added = await cluster.waitFor(leader.changeMembers({ add: new Map([[id, `node-${id}`]]) }));
+        assert(E.isRight(added), JSON.stringify(added));
+      }
+      await cluster.clock.advance(1_000);
+      await cluster.stop(1);
+      await cluster.stop(5);
+      await cluster.start(1);
+      const { applied } = (await cluster.leader([2, 3, 4])).status();
+      await cluster.applies(1, applied);
+      await refusesNewFolder(cluster, 1, 5);
+    }),
+);
 
 Deno.test("a node remembers the incarnation of a member that it learned from a snapshot", () =>
   withCluster(3, { compaction: { entries: 8, keep: 1 } }, async (cluster) => {

@@ -15,6 +15,7 @@ import { right } from "../../support/either.ts";
 import { pipeWorld } from "../transport/pipes.ts";
 import type { CounterNode } from "./cluster.ts";
 import { Counter } from "./counter.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const IDS = [1, 2, 3];
 
@@ -209,7 +210,7 @@ describe("three nodes stay within their budget", () => {
   });
 
   for (const callers of [1, 21]) {
-    it(`for a batch of \`dispatch\`, of ${callers} from every process in turn`, async () => {
+    it(`for a batch of \`dispatch\`, of ${callers} from every process in turn`, LANDING, async () => {
       await using cluster = await new CountingCluster<ReplicatedStore<number, number>>(({ node }) => node).start(
         (options) => replicate(options, (sum: number, by: number) => sum + by, 0),
         (store) => store.dispatch(1),

@@ -5,6 +5,7 @@ import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { TimeSlice } from "../../../effects/runtime/clock/clock.ts";
 import { FrozenJson, NotJson, serialize } from "../../../effects/runtime/replicate/frozen_json.ts";
 import { times } from "../../support/times.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** Equal for two values exactly if their contents, key order and shared objects are. */
 const shape = (root: unknown): string => [...serialize({ root })].join("");
@@ -62,7 +63,7 @@ function mutator(seed: number): (state: unknown) => unknown {
 }
 
 describe("FrozenJson", () => {
-  it("reproduces any change on another replica, with its key order and shared objects", async () => {
+  it("reproduces any change on another replica, with its key order and shared objects", LANDING, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const [writer, replica, change] = [new FrozenJson(), new FrozenJson(), mutator(seed)];
       let [here, there]: unknown[] = [null, null];
@@ -79,7 +80,7 @@ describe("FrozenJson", () => {
     }
   });
 
-  it("reaches the same frozen values through drafts, and never changes one that was handed out", () => {
+  it("reaches the same frozen values through drafts, and never changes one that was handed out", LANDING, () => {
     for (let seed = 1; seed <= times(1_000, 150); seed++) {
       const [writer, replica, change] = [new FrozenJson(), new FrozenJson(), mutator(seed)];
       let [here, draft]: unknown[] = [null, null];

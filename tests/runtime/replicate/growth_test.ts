@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertRejects, assertStringIncludes } from
 import * as raft from "../../../mod.ts";
 import { PROGRAM_COMMANDS } from "../../../effects/runtime/replicate/own_commands.ts";
 import { addressOf, IDS, range, right, World } from "../../compat/manual/ec0f4964/world.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -67,10 +67,12 @@ async function grow(kind: "job" | "store", hasIds: boolean, order: readonly numb
 }
 
 for (const kind of ["job", "store"] as const) {
-  Deno.test(`a ${kind} grows in one deploy if the original process starts last`, () =>
-    grow(kind, true, [2, 3, 1], 4_000));
+  landingTest(
+    `a ${kind} grows in one deploy if the original process starts last`,
+    () => grow(kind, true, [2, 3, 1], 4_000),
+  );
 
-  longTest(`a ${kind} grows in one deploy in every start order, with and without ids`, async () => {
+  landingTest(`a ${kind} grows in one deploy in every start order, with and without ids`, async () => {
     for (const order of [[1, 2, 3], [1, 3, 2], [2, 1, 3], [3, 1, 2], [2, 3, 1], [3, 2, 1]]) {
       for (const gapMs of [0, 700, 4_000]) for (const hasIds of [true, false]) await grow(kind, hasIds, order, gapMs);
     }
@@ -119,17 +121,20 @@ Deno.test("the fence rises when a premature cluster joins an original that was u
   await w.until(() => w.fences.at(-1)! > highest && w.running.size === 1);
 });
 
-Deno.test("reads, a job and actions that change nothing leave a cluster premature, and a change does not", async () => {
-  for (const by of [0, 1]) {
-    await using w = new Processes();
-    await w.original("store");
-    const [second] = [await w.own(w.store(2)), await w.own(w.store(3))];
-    assertEquals([await w.wait(second.read()), await w.wait(second.dispatch(by))], [0, by]);
-    await w.own(w.store(1));
-    await w.clock.advance(8_000);
-    assertEquals(await w.wait(second.read()), by === 0 ? 7 : 1);
-  }
-});
+landingTest(
+  "reads, a job and actions that change nothing leave a cluster premature, and a change does not",
+  async () => {
+    for (const by of [0, 1]) {
+      await using w = new Processes();
+      await w.original("store");
+      const [second] = [await w.own(w.store(2)), await w.own(w.store(3))];
+      assertEquals([await w.wait(second.read()), await w.wait(second.dispatch(by))], [0, by]);
+      await w.own(w.store(1));
+      await w.clock.advance(8_000);
+      assertEquals(await w.wait(second.read()), by === 0 ? 7 : 1);
+    }
+  },
+);
 
 Deno.test("a compacted log counts as a change", async () => {
   await using w = new Processes();
@@ -147,7 +152,7 @@ Deno.test("a compacted log counts as a change", async () => {
   assertEquals([added.map(({ node }, i) => node === before[i]), w.running.size], [[true, true], 2]);
 });
 
-Deno.test("a premature store gives way to a survivor, and says why it cannot join", async () => {
+landingTest("a premature store gives way to a survivor, and says why it cannot join", async () => {
   await using w = new Processes();
   const old = await w.all(IDS.map((n) => w.store(n)));
   await w.all(old.map((store) => store.dispatch(100)));
@@ -182,7 +187,7 @@ Deno.test("a process with its own storage stops instead", async () => {
 });
 
 for (const size of [1, 3]) {
-  Deno.test(`a job cluster of ${size} that has run with all its members survives a restore drill`, async () => {
+  landingTest(`a job cluster of ${size} that has run with all its members survives a restore drill`, async () => {
     await using w = new Processes();
     const members = await w.all(range(size).map((n) => w.job(n, size)));
     for (const member of members) await w.own(member);

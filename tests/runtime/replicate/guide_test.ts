@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { freeAddresses } from "../../support/ports.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -51,7 +51,7 @@ function eventually<A>(find: () => A | undefined | false): Promise<A> {
   return waitFor(`${find}`, () => find() || undefined);
 }
 
-longTest("the quickstart job moves to another process with a higher fence", async () => {
+releaseTest("the quickstart job moves to another process with a higher fence", async () => {
   await using program = await example(0);
   const processes = [1, 2, 3].map(program.start);
   const fence = ({ output }: { output: string }): number => Number(/leading (\d+)/.exec(output)?.[1]);
@@ -67,7 +67,7 @@ longTest("the quickstart job moves to another process with a higher fence", asyn
   assertEquals([(await second.child.status).code, (await third.child.status).code], [0, 0]);
 });
 
-longTest("the quickstart store keeps its state when every process is killed", async () => {
+releaseTest("the quickstart store keeps its state when every process is killed", async () => {
   await using program = await example(1);
   // Only the subscriber's output counts: the result of a concurrent read may be older and still be printed later.
   const latest = ({ output }: { output: string }): string[] =>
@@ -80,7 +80,7 @@ longTest("the quickstart store keeps its state when every process is killed", as
   assertEquals(latest(restarted).sort(), ["1", "1", "2", "2", "3"]);
 });
 
-longTest("the quickstart job with a store continues after the last saved invoice in another process", async () => {
+releaseTest("the quickstart job with a store continues after the last saved invoice in another process", async () => {
   await using program = await example(2);
   const processes = [1, 2, 3].map(program.start);
   const invoices = ({ output }: { output: string }): number[] => output.match(/(?<=invoice )\d+/g)?.map(Number) ?? [];
@@ -90,7 +90,7 @@ longTest("the quickstart job with a store continues after the last saved invoice
   assertGreater(invoices(next)[0], 1);
 });
 
-longTest("a store that was killed resumes with the last state that it showed, without a quorum", async () => {
+releaseTest("a store that was killed resumes with the last state that it showed, without a quorum", async () => {
   await using program = await example(1, (source) => source.replace("store.subscribe", "console.log(store.state);$&"));
   const processes = [1, 2, 3].map(program.start);
   const count = (text: string): number => new Set(text.match(/from \d/g)).size;
@@ -100,7 +100,7 @@ longTest("a store that was killed resumes with the last state that it showed, wi
   assertEquals(count(await eventually(() => /^[^]*?\]/.exec(restarted.output)?.[0])), 3);
 });
 
-longTest("a job refuses a reordered cluster instead of starting with an empty directory", async () => {
+releaseTest("a job refuses a reordered cluster instead of starting with an empty directory", async () => {
   const swap = "cluster: process.argv[2] === '2' ? cluster.toReversed().slice(1) : cluster.slice(0, 1),";
   await using program = await example(0, (source) => source.replace("cluster, close", `${swap} close`));
   const first = program.start(1);
@@ -112,7 +112,7 @@ longTest("a job refuses a reordered cluster instead of starting with an empty di
   assertStringIncludes(second.errors, "belongs to node 1");
 });
 
-longTest("the migration recipe runs no step again after a restart", async () => {
+releaseTest("the migration recipe runs no step again after a restart", async () => {
   await using program = await example("A migration that runs once");
   for (const expected of [2, 0]) {
     const processes = [1, 2, 3].map(program.start);
@@ -122,7 +122,7 @@ longTest("the migration recipe runs no step again after a restart", async () => 
   }
 });
 
-longTest("the migration recipe starts no further step after its abort", async () => {
+releaseTest("the migration recipe starts no further step after its abort", async () => {
   // Like most database drivers, this one ignores the signal.
   const slow = (source: string): string =>
     source.replace(/(const execute =).*/, "$1 (sql: string, _: unknown) => (console.log(sql), delay(1_500));")
@@ -137,7 +137,7 @@ longTest("the migration recipe starts no further step after its abort", async ()
 });
 
 for (const [form, count] of [["local", 2], ["cluster", 3]] as const) {
-  longTest(`with ${form}, a task that throws disturbs no other, and close waits for a step`, async () => {
+  releaseTest(`with ${form}, a task that throws disturbs no other, and close waits for a step`, async () => {
     const tasks = `
       const sendMail: LeaderJob = () => Promise.reject(new Error("no stamp"));
       const sendReport: LeaderJob = async (signal, fence) => {
@@ -170,7 +170,7 @@ for (const [form, count] of [["local", 2], ["cluster", 3]] as const) {
   });
 }
 
-longTest("the reload recipe keeps its store, and runs the new reducer and work", async () => {
+releaseTest("the reload recipe keeps its store, and runs the new reducer and work", async () => {
   const reload = `
     console.log("sum", await (await getStore()).dispatch(1));
     if (import.meta.main) {
@@ -184,7 +184,7 @@ longTest("the reload recipe keeps its store, and runs the new reducer and work",
   assertEquals(process.errors, "");
 });
 
-longTest("the unit test recipe works while the global timers are frozen, and keeps no state", async () => {
+releaseTest("the unit test recipe works while the global timers are frozen, and keeps no state", async () => {
   const tests = `
     const { replicate } = await import("${ROOT}mod.ts");
     Object.assign(globalThis, { setTimeout() {}, setInterval() {}, setImmediate() {} });

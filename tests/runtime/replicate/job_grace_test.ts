@@ -3,6 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { replicate, runOnLeader } from "../../../mod.ts";
 import { simulatedWorld } from "./world.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** Three stores whose job needs `stepMs` after its abort, and then saves. Resolves once it runs. */
 async function setUp(stepMs: number, more: object) {
@@ -31,7 +32,7 @@ async function setUp(stepMs: number, more: object) {
   return { ...world, closeAll, events, leader, others };
 }
 
-Deno.test("during jobGraceMs, a run keeps the job, is not stuck, and can save", async () => {
+landingTest("during jobGraceMs, a run keeps the job, is not stuck, and can save", async () => {
   const { clock, closeAll, errors, events, leader, others, run } = await setUp(50_000, { jobGraceMs: 60_000 });
   const closed = leader.close();
   await clock.advance(40_000);
@@ -43,7 +44,7 @@ Deno.test("during jobGraceMs, a run keeps the job, is not stuck, and can save", 
   await closeAll();
 });
 
-Deno.test("during jobGraceMs, a process with a higher priority waits too", async () => {
+landingTest("during jobGraceMs, a process with a higher priority waits too", async () => {
   const { clock, closeAll, events, leader, others, run } = await setUp(50_000, { jobGraceMs: 60_000 });
   const closed = leader.close();
   await clock.advance(1_000);

@@ -3,6 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import { memoryStorage, runOnLeader, StartFailure } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { simulatedWorld } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -37,7 +38,7 @@ async function started(isNumbered: boolean) {
 }
 
 for (const isNumbered of [true, false]) {
-  describe(isNumbered ? "a hand-numbered member" : "a member that uses discovery", () => {
+  describe(isNumbered ? "a hand-numbered member" : "a member that uses discovery", LANDING, () => {
     it("rejoins each time that it loses its directory, and keeps its new id", async () => {
       const { clock, reports, run, start, stores, voters, wipe } = await started(isNumbered);
       for (const newId of [4, 5]) {
@@ -109,7 +110,7 @@ for (const isNumbered of [true, false]) {
 }
 
 describe("a member without a leader", () => {
-  it("reports each outage once, with the missing peers", async () => {
+  it("reports each outage once, with the missing peers", LANDING, async () => {
     const { clock, reports, run, start, stores } = await started(true);
     for (const count of [1, 2]) {
       for (const n of [2, 3]) await run(stores[n - 1].close());
@@ -121,13 +122,13 @@ describe("a member without a leader", () => {
     }
   });
 
-  it("fails to start if a majority has lost its data", async () => {
+  it("fails to start if a majority has lost its data", LANDING, async () => {
     const { run, start, wipe } = await started(true);
     for (const n of [1, 2]) await wipe(n);
     await run(Promise.all([1, 2].map((n) => assertRejects(() => start(n), StartFailure, "cannot rejoin"))));
   });
 
-  it("names the probes that failed when it gives up rejoining", async () => {
+  it("names the probes that failed when it gives up rejoining", LANDING, async () => {
     const { run, start, stores, wipe } = await started(true);
     await wipe(1);
     await run(stores[2].close());
@@ -144,7 +145,7 @@ describe("a member without a leader", () => {
     await run(assertRejects(() => lost.stopped, Error, "delete this process's data directory"));
   });
 
-  it("stops if the cluster has moved to a higher appVersion", async () => {
+  it("stops if the cluster has moved to a higher appVersion", LANDING, async () => {
     const { clock, run, start, stores } = await started(true);
     for (const n of [1, 2, 3]) {
       await run(stores[n - 1].close());
@@ -159,7 +160,7 @@ describe("a member without a leader", () => {
 });
 
 describe("the README's three processes", () => {
-  it("log no error if the last one starts late", async () => {
+  it("log no error if the last one starts late", LANDING, async () => {
     const { clock, errors, options, run } = simulatedWorld(3);
     for (const ids of [[1, 2], [3]]) {
       await run(Promise.all(ids.map((id) => runOnLeader(options(id), () => {}))));
@@ -212,18 +213,22 @@ async function startedAlone() {
 
 describe("appending processes to cluster", () => {
   for (const restartsFirst of [true, false]) {
-    it(`makes them join, ${restartsFirst ? "after" : "before"} the original process has the new list`, async () => {
-      const { clock, errors, first, ids, run, start } = await startedAlone();
-      const restart = () => run(first.close().then(() => start(1, 3)));
-      const stores = restartsFirst ? [await restart()] : [];
-      stores.push(...await run(Promise.all([start(3, 3), start(2, 3)])));
-      await clock.advance(20_000);
-      if (!restartsFirst) stores.push(await restart());
-      for (const store of stores) await run(store.close());
-      const restarted = await run(Promise.all(ids.map((id) => start(id, 3))));
-      assertEquals(await run(Promise.all(restarted.map((store) => store.read()))), [7, 7, 7]);
-      assertEquals([restarted[0].node.status().configuration.voters, errors], [ids, []]);
-    });
+    it(
+      `makes them join, ${restartsFirst ? "after" : "before"} the original process has the new list`,
+      LANDING,
+      async () => {
+        const { clock, errors, first, ids, run, start } = await startedAlone();
+        const restart = () => run(first.close().then(() => start(1, 3)));
+        const stores = restartsFirst ? [await restart()] : [];
+        stores.push(...await run(Promise.all([start(3, 3), start(2, 3)])));
+        await clock.advance(20_000);
+        if (!restartsFirst) stores.push(await restart());
+        for (const store of stores) await run(store.close());
+        const restarted = await run(Promise.all(ids.map((id) => start(id, 3))));
+        assertEquals(await run(Promise.all(restarted.map((store) => store.read()))), [7, 7, 7]);
+        assertEquals([restarted[0].node.status().configuration.voters, errors], [ids, []]);
+      },
+    );
   }
 
   it("holds their writes back for the original process if it starts a moment later", async () => {
@@ -234,17 +239,21 @@ describe("appending processes to cluster", () => {
     assertEquals([await run(second.dispatch(1)), await run(original.read())], [8, 8]);
   });
 
-  it("is reported at each start if they have written to a cluster of their own while the original process was down", async () => {
-    const { clock, errors, first, run, start } = await startedAlone();
-    await run(first.close());
-    for (const [withOriginal, report] of [[false, "created without some"], [true, "a different cluster"]] as const) {
-      const stores = await run(Promise.all([2, 3, ...withOriginal ? [1] : []].map((id) => start(id, 3))));
-      await run(stores[0].dispatch(1));
-      await clock.advance(40_000);
-      assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, stores.length);
-      for (const store of stores) await run(store.close());
-    }
-  });
+  it(
+    "is reported at each start if they have written to a cluster of their own while the original process was down",
+    LANDING,
+    async () => {
+      const { clock, errors, first, run, start } = await startedAlone();
+      await run(first.close());
+      for (const [withOriginal, report] of [[false, "created without some"], [true, "a different cluster"]] as const) {
+        const stores = await run(Promise.all([2, 3, ...withOriginal ? [1] : []].map((id) => start(id, 3))));
+        await run(stores[0].dispatch(1));
+        await clock.advance(40_000);
+        assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, stores.length);
+        for (const store of stores) await run(store.close());
+      }
+    },
+  );
 });
 
 describe("a member whose predecessor still runs", () => {

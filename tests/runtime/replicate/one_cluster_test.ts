@@ -5,7 +5,7 @@ import * as raft from "../../../mod.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { UNASSIGNED_ID } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 type Store = raft.ReplicatedStore<number, number>;
@@ -78,7 +78,7 @@ class Processes {
 const MOVES = [["names", nameOf, 4_500], ["IP addresses", ipOf, times(3_613_300, 3_300)]] as const;
 
 for (const [list, at, pauseMs] of MOVES) {
-  longTest(`empty processes at the listed ${list} join a cluster that moved away ${pauseMs} ms ago`, async () => {
+  releaseTest(`empty processes at the listed ${list} join a cluster that moved away ${pauseMs} ms ago`, async () => {
     await using p = new Processes();
     const options = { cluster: [1, 2, 3].map(at), ephemeralMember: true, heartbeatMs: 250 };
     const blue = await p.deploy(options.cluster, options);
@@ -94,18 +94,21 @@ for (const [list, at, pauseMs] of MOVES) {
 }
 
 for (const [kind, at] of [["IP addresses", ipOf], ["names", nameOf]] as const) {
-  longTest(`a stale address neither blocks a first start with ${kind}, nor leads into another deployment`, async () => {
-    for (const stale of [[1, 2, 3, 9], [9]]) {
-      await using p = new Processes();
-      const options = { cluster: [SHARED], ephemeralMember: true };
-      const [other] = await p.deploy([7, 8, 9].map(at), options, () => [7, 8, 9].map(at));
-      const correctAt = p.clock.now() + 5_000;
-      const lookUp = (): string[] => (p.clock.now() < correctAt ? stale : [1, 2, 3]).map(at);
-      const [own] = await p.deploy([1, 2, 3].map(at), options, lookUp);
-      assertNotEquals(clusterIdOf(own), clusterIdOf(other));
-      assertEquals(other.node.status().members.length, 3);
-    }
-  });
+  releaseTest(
+    `a stale address neither blocks a first start with ${kind}, nor leads into another deployment`,
+    async () => {
+      for (const stale of [[1, 2, 3, 9], [9]]) {
+        await using p = new Processes();
+        const options = { cluster: [SHARED], ephemeralMember: true };
+        const [other] = await p.deploy([7, 8, 9].map(at), options, () => [7, 8, 9].map(at));
+        const correctAt = p.clock.now() + 5_000;
+        const lookUp = (): string[] => (p.clock.now() < correctAt ? stale : [1, 2, 3]).map(at);
+        const [own] = await p.deploy([1, 2, 3].map(at), options, lookUp);
+        assertNotEquals(clusterIdOf(own), clusterIdOf(other));
+        assertEquals(other.node.status().members.length, 3);
+      }
+    },
+  );
 }
 
 Deno.test("a process with a name of its own joins at once, although the shared name does not list it", async () => {
@@ -115,7 +118,7 @@ Deno.test("a process with a name of its own joins at once, although the shared n
   assertEquals((await p.clock.waitFor(p.start(nameOf(4), { cluster: [SHARED] }, () => listed), 1_000)).node.id, 4);
 });
 
-longTest("after the remedy for two written clusters, the job has the highest fence", async () => {
+landingTest("after the remedy for two written clusters, the job has the highest fence", async () => {
   await using p = new Processes();
   const options = { cluster: [ipOf(1)] };
   const storages = [raft.memoryStorage(), raft.memoryStorage()];
@@ -163,7 +166,7 @@ const COPIED: readonly (readonly [name: string, origin: string, Options])[] = [
 ];
 
 for (const [name, origin, options] of COPIED) {
-  Deno.test(`copies of one directory under ${name} do not keep running the job`, async () => {
+  landingTest(`copies of one directory under ${name} do not keep running the job`, async () => {
     for (const gapMs of [0, 3_000]) {
       await using p = new Processes();
       const stopped: number[] = [];
@@ -212,7 +215,7 @@ async function withRemovedMember(p: Processes, othersAppVersion: number) {
   return { heard, others, removed };
 }
 
-Deno.test("a store that rejoins its cluster never shows an earlier state, or one state twice", async () => {
+landingTest("a store that rejoins its cluster never shows an earlier state, or one state twice", async () => {
   for (const usesSnapshot of [false, true]) {
     await using p = new Processes();
     const { heard, others, removed } = await withRemovedMember(p, 0);
@@ -226,7 +229,7 @@ Deno.test("a store that rejoins its cluster never shows an earlier state, or one
   }
 });
 
-longTest("a removed member with an outdated appVersion stops, and is not admitted again", async () => {
+landingTest("a removed member with an outdated appVersion stops, and is not admitted again", async () => {
   await using p = new Processes();
   const { others, removed } = await withRemovedMember(p, 1);
   await p.run(others[0].dispatch(1));
@@ -235,7 +238,7 @@ longTest("a removed member with an outdated appVersion stops, and is not admitte
   assertEquals([removed.node.id, others[0].node.status().members.length], [4, 3]);
 });
 
-longTest("a slow join neither names former members nor suggests empty directories", async () => {
+landingTest("a slow join neither names former members nor suggests empty directories", async () => {
   await using p = new Processes();
   const options = { cluster: [1, 2, 3].map(ipOf), ephemeralMember: true };
   await p.deploy(options.cluster, options);
@@ -247,7 +250,7 @@ longTest("a slow join neither names former members nor suggests empty directorie
 });
 
 // Each probe is a TLS handshake. If everybody kept probing everybody, the leader would have no time for its job.
-longTest("an autoscaler that goes from 3 to 20 at once causes no storm of probes", async () => {
+releaseTest("an autoscaler that goes from 3 to 20 at once causes no storm of probes", async () => {
   await using p = new Processes();
   const options = { cluster: [SHARED], ephemeralMember: true, heartbeatMs: 250 };
   const listed: string[] = [];

@@ -5,7 +5,7 @@ import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { times } from "../../support/times.ts";
@@ -64,7 +64,7 @@ async function overlapAfterReset(network: ProxiedNetwork, resource: FencedResour
   return last === undefined ? 0 : last.date - writes[first].date;
 }
 
-longTest("a fence keeps out the old run when a proxy resets only the followers' side", async (t) => {
+releaseTest("a fence keeps out the old run when a proxy resets only the followers' side", async (t) => {
   const directory = tempDirectory();
   const addresses = freeAddresses(IDS.length);
   const network = new ProxiedNetwork({

@@ -7,6 +7,7 @@ import { replicate, type ReplicateOptions, StoreError } from "../../../effects/r
 import { StoreMachine } from "../../../effects/runtime/replicate/store_machine.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { asVersion, simulatedWorld } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -55,7 +56,7 @@ describe("replicate", () => {
     assertEquals(await outcomes(follower, "x"), ["dex"]);
   });
 
-  it("blames its own full disk, not the majority, if it has fallen behind", async () => {
+  it("blames its own full disk, not the majority, if it has fallen behind", LANDING, async () => {
     const world = simulatedWorld(3);
     const disks = world.ids.map(() => memoryDisk({ capacity: 1_000_000 }));
     const options = (id: number) => ({
@@ -74,7 +75,7 @@ describe("replicate", () => {
     assertEquals(await run(follower.dispatch(1)), 2);
   });
 
-  it("applies an action once, whenever the leader fails", async () => {
+  it("applies an action once, whenever the leader fails", LANDING, async () => {
     for (let ms = 0; ms < 12; ms++) {
       const { clock, follower, isolate, leader, run } = await started(add, 0, simulatedWorld(3, ms + 1));
       await run(follower.dispatch(0));
@@ -98,7 +99,7 @@ describe("replicate", () => {
     assertEquals([await run(result), await run(follower.read())], [1, 1]);
   });
 
-  it("distinguishes an unknown outcome from a rejection", async () => {
+  it("distinguishes an unknown outcome from a rejection", LANDING, async () => {
     const { isolate, leader, run } = await started(add, 0);
     await run(leader.dispatch(0));
     const reason = async () => (await run(assertRejects(() => leader.dispatch(1), StoreError))).reason;
@@ -258,7 +259,7 @@ describe("replicate", () => {
     assertEquals([state.length, arrays.length, [state, ...state].every(Object.isFrozen)], [50, 1, true]);
   });
 
-  it("keeps replicas equal with a reducer that is not deterministic", async () => {
+  it("keeps replicas equal with a reducer that is not deterministic", LANDING, async () => {
     let calls = 0;
     const { clock, errors, follower, run, stores } = await started((_: number, __: null) => ++calls, 0);
     const result = await run(follower.dispatch(null));
@@ -276,7 +277,7 @@ describe("replicate", () => {
     assertEquals(sums.sort(), [1, 2, 3]);
   });
 
-  it("gives every process its turn while the leader writes constantly", async () => {
+  it("gives every process its turn while the leader writes constantly", LANDING, async () => {
     const { clock, run, stores } = await started(add, 0);
     const end = clock.now() + 1_000;
     const counts = await run(Promise.all(stores.map(async (store) => {
@@ -315,7 +316,7 @@ describe("replicate", () => {
     assertEquals(await run(result), 6);
   });
 
-  it("commits a change that is larger than a command, across a snapshot and a new leader", async () => {
+  it("commits a change that is larger than a command, across a snapshot and a new leader", LANDING, async () => {
     const world = simulatedWorld(3);
     const options = (id: number) => ({ ...world.options(id), maxCommandBytes: 500, compaction: { entries: 6 } });
     const repeat = (_: string, count: number): string => "🙂\ufeffé".repeat(count);
@@ -425,7 +426,7 @@ describe("a new release of a replicate program", () => {
     assertEquals([await run(held), await readAll()], [108, [108, 108, 108]]);
   });
 
-  it("migrates once, when the last process has been upgraded", async () => {
+  it("migrates once, when the last process has been upgraded", LANDING, async () => {
     const { deploy, readAll, run, stores } = await deployment();
     const cents = { appVersion: 2, migrate: (dollars: number, from: number) => from < 2 ? 100 * dollars : NaN };
     await deploy(1, cents);
@@ -441,7 +442,7 @@ describe("a new release of a replicate program", () => {
     assertEquals(await readAll(), [805, 805, 805]);
   });
 
-  it("stores a migration without an action, so that the next release need not repeat it", async () => {
+  it("stores a migration without an action, so that the next release need not repeat it", LANDING, async () => {
     const { clock, deploy, readAll } = await deployment();
     for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (dollars) => 100 * dollars });
     await clock.advance(8_000);
@@ -449,21 +450,25 @@ describe("a new release of a replicate program", () => {
     assertEquals(await readAll(), [700, 700, 700]);
   });
 
-  it("raises an alarm as soon as a release cannot read the state, and lets the previous one return", async () => {
-    const { clock, deploy, readAll, run, stores } = await deployment();
-    const alarmsOf = (id: number): string[] => stores[id - 1].node.journal.alarms().map(({ code }) => code);
-    for (const id of [1, 2, 3]) {
-      await deploy(id, { appVersion: 1, migrate: (state) => state.missing.field });
-      await run(stores[id - 1].node.barrier());
-      assertEquals(alarmsOf(id), ["UnreadableState"]);
-    }
-    await clock.advance(3_000);
-    for (const id of [1, 2, 3]) await deploy(id, {});
-    await run(stores[0].dispatch(1));
-    assertEquals([await readAll(), alarmsOf(1)], [[8, 8, 8], []]);
-  });
+  it(
+    "raises an alarm as soon as a release cannot read the state, and lets the previous one return",
+    LANDING,
+    async () => {
+      const { clock, deploy, readAll, run, stores } = await deployment();
+      const alarmsOf = (id: number): string[] => stores[id - 1].node.journal.alarms().map(({ code }) => code);
+      for (const id of [1, 2, 3]) {
+        await deploy(id, { appVersion: 1, migrate: (state) => state.missing.field });
+        await run(stores[id - 1].node.barrier());
+        assertEquals(alarmsOf(id), ["UnreadableState"]);
+      }
+      await clock.advance(3_000);
+      for (const id of [1, 2, 3]) await deploy(id, {});
+      await run(stores[0].dispatch(1));
+      assertEquals([await readAll(), alarmsOf(1)], [[8, 8, 8], []]);
+    },
+  );
 
-  it("keeps the state if migrate throws, until a corrected release arrives", async () => {
+  it("keeps the state if migrate throws, until a corrected release arrives", LANDING, async () => {
     const { clock, deploy, errors, readAll, run, stores } = await deployment();
     for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (state) => state.missing.field });
     await clock.advance(10_000);

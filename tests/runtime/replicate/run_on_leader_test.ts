@@ -7,6 +7,7 @@ import { wait } from "../../../effects/runtime/clock/clock.ts";
 import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../support/either.ts";
 import { asVersion, simulatedWorld } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 async function started(job: LeaderJob = () => {}, world = simulatedWorld(3)) {
   const runs: { id: number; signal: AbortSignal; fence: number; overlaps: boolean }[] = [];
@@ -44,25 +45,29 @@ describe("runOnLeader", () => {
   }
 
   for (const healthy of [1, 2, 3]) {
-    it(`settles on process ${healthy}, the only one where the job succeeds, although it has the lowest priority`, async () => {
-      const { clock, ids, options, run } = simulatedWorld(3);
-      const starts: number[] = [];
-      await run(
-        Promise.all(ids.map((id) =>
-          runOnLeader({ ...options(id), leaderPriority: id === healthy ? 0 : id }, () => {
-            starts.push(id);
-            if (id !== healthy) throw new Error("no credentials");
-          })
-        )),
-      );
-      await clock.advance(30_000);
-      assertEquals(starts.splice(0).at(-1), healthy);
-      await clock.advance(30_000);
-      assertEquals(starts, []);
-    });
+    it(
+      `settles on process ${healthy}, the only one where the job succeeds, although it has the lowest priority`,
+      LANDING,
+      async () => {
+        const { clock, ids, options, run } = simulatedWorld(3);
+        const starts: number[] = [];
+        await run(
+          Promise.all(ids.map((id) =>
+            runOnLeader({ ...options(id), leaderPriority: id === healthy ? 0 : id }, () => {
+              starts.push(id);
+              if (id !== healthy) throw new Error("no credentials");
+            })
+          )),
+        );
+        await clock.advance(30_000);
+        assertEquals(starts.splice(0).at(-1), healthy);
+        await clock.advance(30_000);
+        assertEquals(starts, []);
+      },
+    );
   }
 
-  it("returns to the preferred processes a minute after it has failed on each of them", async () => {
+  it("returns to the preferred processes a minute after it has failed on each of them", LANDING, async () => {
     const { clock, ids, options, run } = simulatedWorld(3);
     const starts: number[] = [];
     const job = (id: number): void => {
@@ -116,7 +121,7 @@ describe("runOnLeader", () => {
     assertEquals([steps[0], steps[1] > 0, steps[2]], [1, true, 1]);
   });
 
-  it("raises the fence across an upgrade, and across recoveries and recreations in any order", async () => {
+  it("raises the fence across an upgrade, and across recoveries and recreations in any order", LANDING, async () => {
     const { clock, ids, options, run } = simulatedWorld(3);
     const fences: number[] = [];
     const runAll = async (all: readonly MemberOptions[]): Promise<void> => {
@@ -142,7 +147,7 @@ describe("runOnLeader", () => {
     assertEquals([fences.length, fences], [8, [...new Set(fences)].sort((a, b) => a - b)]);
   });
 
-  it("lets the job finish its cleanup before another process starts it", async () => {
+  it("lets the job finish its cleanup before another process starts it", LANDING, async () => {
     const world = simulatedWorld(3);
     const steps: string[] = [];
     const { clock, members, run, runs } = await started(async (signal) => {
@@ -156,26 +161,30 @@ describe("runOnLeader", () => {
     assertEquals(steps, ["start", "end", "start"]);
   });
 
-  it("reports a stuck run, passes leadership on meanwhile, and runs the job again when it has returned", async () => {
-    const stuck = Promise.withResolvers<void>();
-    let calls = 0;
-    const { clock, errors, members, run, runs } = await started(() => calls++ === 0 && stuck.promise);
-    const [{ id }] = runs;
-    const transfer = async (to: number): Promise<void> => {
-      await run(members[0].node.transferLeadership(to));
-      await clock.advance(10_000);
-    };
-    await transfer(id % 3 + 1);
-    await transfer(id);
-    assertEquals(errors.map((error) => error.includes("has not returned")), [true]);
-    assertEquals(runs.slice(1).map((run) => [run.id === id, run.signal.aborted]), [[false, true], [false, false]]);
-    stuck.resolve();
-    await clock.advance(2_000);
-    await transfer(id);
-    assertEquals([runs.at(-1)?.id, runs.some(({ overlaps }) => overlaps)], [id, false]);
-  });
+  it(
+    "reports a stuck run, passes leadership on meanwhile, and runs the job again when it has returned",
+    LANDING,
+    async () => {
+      const stuck = Promise.withResolvers<void>();
+      let calls = 0;
+      const { clock, errors, members, run, runs } = await started(() => calls++ === 0 && stuck.promise);
+      const [{ id }] = runs;
+      const transfer = async (to: number): Promise<void> => {
+        await run(members[0].node.transferLeadership(to));
+        await clock.advance(10_000);
+      };
+      await transfer(id % 3 + 1);
+      await transfer(id);
+      assertEquals(errors.map((error) => error.includes("has not returned")), [true]);
+      assertEquals(runs.slice(1).map((run) => [run.id === id, run.signal.aborted]), [[false, true], [false, false]]);
+      stuck.resolve();
+      await clock.advance(2_000);
+      await transfer(id);
+      assertEquals([runs.at(-1)?.id, runs.some(({ overlaps }) => overlaps)], [id, false]);
+    },
+  );
 
-  it("restores the priority after a run that was stuck while the disk stalled", async () => {
+  it("restores the priority after a run that was stuck while the disk stalled", LANDING, async () => {
     const { clock, ids, options, run } = simulatedWorld(3);
     const stuck = Promise.withResolvers<void>();
     let isStalled = false;

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { bundleFor } from "../../examples/bundle.ts";
 import { find } from "../../examples/programs.ts";
 import { sharedDirectory } from "../../support/directory.ts";
-import { longTest, runsLongTests } from "../../support/long.ts";
+import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
 
 export const RUNTIMES = {
   deno: (): string[] => [Deno.execPath(), "run", "-A", "-q", "--no-config"],
@@ -15,19 +15,22 @@ export type Runtime = keyof typeof RUNTIMES;
 
 export const RUNTIME_NAMES: readonly Runtime[] = ["deno", "node", "bun"];
 
-const FOUND = runsLongTests ? ["deno", await find(["node"]), await find(["bun"])] : [];
+const FOUND = runsReleaseTests ? ["deno", await find(["node"]), await find(["bun"])] : [];
 
-/** Empty unless this run includes the long tests. */
+/** Empty unless this run includes the release tier. */
 export const INSTALLED_RUNTIMES: readonly Runtime[] = RUNTIME_NAMES.filter((runtime) => FOUND.includes(runtime));
 
-/** Registers a long test for each runtime. It is ignored if the runtime is missing. */
+/** Registers a release test for each runtime. It is ignored if the runtime is missing. */
 export function testInRuntimes(
   name: string,
   test: (runtime: Runtime) => Promise<void>,
   runtimes: readonly Runtime[] = RUNTIME_NAMES,
 ): void {
   for (const runtime of runtimes) {
-    (INSTALLED_RUNTIMES.includes(runtime) ? longTest : Deno.test.ignore)(`${name} (${runtime})`, () => test(runtime));
+    (INSTALLED_RUNTIMES.includes(runtime) ? releaseTest : Deno.test.ignore)(
+      `${name} (${runtime})`,
+      () => test(runtime),
+    );
   }
 }
 

@@ -13,7 +13,7 @@ import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import { right } from "../../support/either.ts";
 import { readAnswer } from "../../kv/http/client.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { Counter } from "../node/counter.ts";
@@ -101,7 +101,7 @@ const KV: Partial<RaftKvSettings> = {
 };
 
 for (const [name, start] of Object.entries(ENTRY_POINTS)) {
-  longTest(`an emptied sole founder of ${name} never leads a second cluster`, async () => {
+  releaseTest(`an emptied sole founder of ${name} never leads a second cluster`, async () => {
     const cases: [id: number | undefined, electionMs: number, fastFailover: boolean, isRemoved?: boolean][] = [
       [1, 1_000, true],
       [1, 40, true],
@@ -135,7 +135,7 @@ for (const [name, start] of Object.entries(ENTRY_POINTS)) {
   });
 }
 
-longTest("a listed address that never answers does not get a joining process removed", async () => {
+landingTest("a listed address that never answers does not get a joining process removed", async () => {
   await using m = new Machines();
   const DEAD = "node-9:1";
   const start = (n: number, listed: readonly string[]) => {
@@ -175,7 +175,7 @@ Deno.test("a founder with its own clock or on port 0 does not listen", async () 
   }
 });
 
-longTest("a process that gives way reports its requests, and starts no run beside its previous one", async () => {
+landingTest("a process that gives way reports its requests, and starts no run beside its previous one", async () => {
   await using m = new Machines();
   const [runs, released] = [[] as number[], Promise.withResolvers<void>()];
   const start = (id: number, size: number) =>
@@ -225,7 +225,7 @@ Deno.test("setting data aside is atomic at every file operation", async () => {
   assertEquals([...outcomes], ["old undefined false", "new 9 true"]);
 });
 
-longTest("restarts of an ephemeral member leave no growing traces", async () => {
+releaseTest("restarts of an ephemeral member leave no growing traces", async () => {
   await using m = new Machines();
   const start = (n: number) => raft.replicate({ ...m.options(n, 3), ephemeralMember: n === 3 }, add, 0);
   const stores = await m.clock.waitFor(Promise.all([1, 2, 3].map(start)));
@@ -255,7 +255,7 @@ Deno.test("ephemeralMember needs assigned ids, and a storage that can start over
   await assertRejects(() => raft.replicate(own, add, 0), raft.StartFailure, "move its data aside");
 });
 
-longTest("closeOnSignal also closes a process that is between two nodes", async () => {
+landingTest("closeOnSignal also closes a process that is between two nodes", async () => {
   await using m = new Machines();
   const start = (id: number, size: number, more = {}) =>
     m.own(raft.runOnLeader({ ...m.options(id, size), id, ...more }, () => {}));
@@ -270,7 +270,7 @@ longTest("closeOnSignal also closes a process that is between two nodes", async 
   assertEquals(process.listeners("SIGTERM"), others);
 });
 
-longTest("the monitor answers while a process starts over, and closes with the process", async () => {
+releaseTest("the monitor answers while a process starts over, and closes with the process", async () => {
   for (const acceptJoins of [true, false]) {
     await using m = new Machines();
     const [monitor] = freeAddresses(1);
@@ -306,7 +306,7 @@ longTest("the monitor answers while a process starts over, and closes with the p
   }
 });
 
-longTest("an ephemeral leader that leaves records the deploy as the reason for the move", async () => {
+landingTest("an ephemeral leader that leaves records the deploy as the reason for the move", async () => {
   await using machines = new Machines();
   const stores = await machines.clock.waitFor(
     Promise.all([1, 2, 3].map((n) => raft.replicate({ ...machines.options(n, 3), ephemeralMember: true }, add, 0))),
@@ -319,7 +319,7 @@ longTest("an ephemeral leader that leaves records the deploy as the reason for t
   assertEquals(observations.findLast((one) => one.type === "Elected")?.moveReason, "Deploy");
 });
 
-longTest("a node drops what it knows about a former ephemeral member, and keeps the rest", async () => {
+landingTest("a node drops what it knows about a former ephemeral member, and keeps the rest", async () => {
   using tracking = spy(PeerNetwork.prototype, "track");
   await using m = new Machines();
   const founder = await m.own(raft.replicate(m.options(1), add, 0));
@@ -340,7 +340,7 @@ longTest("a node drops what it knows about a former ephemeral member, and keeps 
   assertEquals([entriesOf(2), entriesOf(3)], [0, kept]);
 });
 
-longTest("no map of a permanent member grows with the number of ephemeral ones", async () => {
+releaseTest("no map of a permanent member grows with the number of ephemeral ones", async () => {
   const set = Map.prototype.set;
   const origins = new Map<Map<unknown, unknown>, string | undefined>();
   await using m = new Machines();

@@ -12,6 +12,7 @@ import {
 } from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../support/either.ts";
 import { simulatedWorld } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 type Store = ReplicatedStore<readonly string[], string>;
 type Job = StoreJob<readonly string[], string>;
@@ -40,7 +41,7 @@ function jobWorld(size = 3) {
 }
 
 describe("the job of a store", () => {
-  it("resumes from its checkpoint in another process, with a higher fence", async () => {
+  it("resumes from its checkpoint in another process, with a higher fence", LANDING, async () => {
     const { clock, errors, isolate, runs, startAll } = jobWorld();
     await startAll((_signal, _fence, store) => store.dispatch(`step ${store.state.length}`));
     isolate(runs[0].id);
@@ -50,7 +51,7 @@ describe("the job of a store", () => {
     assertEquals([runs[1].store.state, errors], [["step 0", "step 1"], []]);
   });
 
-  it("never commits through a later leader, unlike the program's own dispatches beside it", async () => {
+  it("never commits through a later leader, unlike the program's own dispatches beside it", LANDING, async () => {
     const { clock, isolate, network, run, runs, startAll } = jobWorld();
     const stores = await startAll();
     const [{ id, store }] = runs;
@@ -64,7 +65,7 @@ describe("the job of a store", () => {
     assertEquals(await run(own.read()), ["a", "b"]);
   });
 
-  it("does not send a change again after the next leader has overwritten it", async () => {
+  it("does not send a change again after the next leader has overwritten it", LANDING, async () => {
     const { clock, isolate, network, run, runs, startAll } = jobWorld();
     const stores = await startAll();
     const [{ id, store }] = runs;
@@ -128,7 +129,7 @@ describe("the job of a store", () => {
     assertEquals(seen, [["during"]]);
   });
 
-  it("is gained in a rolling deploy under load, by the process with the lowest priority", async () => {
+  it("is gained in a rolling deploy under load, by the process with the lowest priority", LANDING, async () => {
     const { clock, errors, ids, run, runs, start } = jobWorld();
     const stores = await run(Promise.all(ids.map((id) => start(id, undefined, { leaderPriority: 10 * (id - 1) }))));
     await run(stores[0].dispatch("old").then(stores[0].close));
@@ -146,7 +147,7 @@ describe("the job of a store", () => {
     ]);
   });
 
-  it("starts for the first time while every process writes without pause", async () => {
+  it("starts for the first time while every process writes without pause", LANDING, async () => {
     const { clock, ids, run, runs, start } = jobWorld();
     const stores = await run(
       Promise.all(ids.map((id) => start(id, id === 1 ? () => {} : undefined, { electionMs: id === 1 ? 3_000 : 300 }))),

@@ -15,6 +15,7 @@ import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.
 import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { simulatedWorld } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -142,7 +143,7 @@ describe("a tie-breaker", () => {
     assertEquals(store.node.status().role, "leader");
   });
 
-  it("keeps a full copy, which it passes to a server in a snapshot", async () => {
+  it("keeps a full copy, which it passes to a server in a snapshot", LANDING, async () => {
     const { clock, errors, options, run, runs, server, servers, third } = await started({
       compaction: { entries: 10 },
     });
@@ -156,7 +157,7 @@ describe("a tie-breaker", () => {
     assertEquals([runs.at(-1)?.id, runs.at(-1)?.sum, errors], [2, 41, []]);
   });
 
-  it("decides which server is right if their states differ", async () => {
+  it("decides which server is right if their states differ", LANDING, async () => {
     const common = { appVersion: 3, integrityCheckMs: 1_000 };
     const { clock, run, server, servers } = await started(common);
     await run(servers[1].close());
@@ -167,7 +168,7 @@ describe("a tie-breaker", () => {
     assertEquals(wrong.state, 11);
   });
 
-  it("serves runOnLeader, whose job stays on the servers when it fails on both", async () => {
+  it("serves runOnLeader, whose job stays on the servers when it fails on both", LANDING, async () => {
     const { clock, errors, isolate, options, run } = simulatedWorld(3);
     const runs: { id: number; fence: number }[] = [];
     const server = (id: number): Promise<ClusterMember> =>
@@ -183,7 +184,7 @@ describe("a tie-breaker", () => {
     assertEquals([runs.length, runs[3].id, errors.length], [4, 3 - id, 2]);
   });
 
-  it("rejoins by itself after it has lost its disk", async () => {
+  it("rejoins by itself after it has lost its disk", LANDING, async () => {
     const { clock, options, run, servers, third } = await started();
     await run(third.close());
     const { node } = await run(startTieBreaker({ ...options(3), address: "n3:1", storage: memoryStorage() }));

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { certificateName, memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
@@ -33,7 +33,7 @@ function tlsCluster(nameOf: (id: number) => string) {
 }
 
 for (const [kind, nameOf] of [["per-node", certificateName], ["shared", () => "member.raftfold"]] as const) {
-  longTest(`a new store starts with ${kind} certificates`, async () => {
+  releaseTest(`a new store starts with ${kind} certificates`, async () => {
     using cluster = tlsCluster(nameOf);
     await using stack = new AsyncDisposableStack();
     const stores = await Promise.all(IDS.map(async (id) => stack.use(await replicate(cluster.options(id), add, 0))));
@@ -42,7 +42,7 @@ for (const [kind, nameOf] of [["per-node", certificateName], ["shared", () => "m
   });
 }
 
-longTest("a new job starts with per-node certificates in its own transport", async () => {
+releaseTest("a new job starts with per-node certificates in its own transport", async () => {
   using cluster = tlsCluster(certificateName);
   await using stack = new AsyncDisposableStack();
   const started = Promise.withResolvers<number>();
@@ -55,12 +55,12 @@ longTest("a new job starts with per-node certificates in its own transport", asy
   assertEquals(members.map(({ node }) => node.id), IDS);
 });
 
-longTest("a certificate for another node is refused with the name that it needs", async () => {
+landingTest("a certificate for another node is refused with the name that it needs", async () => {
   using cluster = tlsCluster(() => certificateName(2));
   await assertRejects(() => replicate(cluster.options(1), add, 0), StartFailure, "DNS:node-1.raftfold");
 });
 
-longTest("tls accepts PEM text, also from a Buffer or with escaped line breaks", async () => {
+releaseTest("tls accepts PEM text, also from a Buffer or with escaped line breaks", async () => {
   const [authority, cluster] = [makeAuthority("test"), freeAddresses(3)];
   const forms = [String, (pem: string) => Buffer.from(pem), (pem: string) => pem.replaceAll("\n", "\\n")];
   await using stack = new AsyncDisposableStack();

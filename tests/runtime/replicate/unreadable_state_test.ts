@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { replicate, type ReplicateOptions } from "../../../mod.ts";
 import { simulatedWorld } from "./world.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 type Release = Partial<Pick<ReplicateOptions<number>, "appVersion" | "leaderPriority" | "migrate">>;
 
@@ -32,7 +33,7 @@ async function brokenCluster(size: number, more: Release = {}) {
 }
 
 for (const [size, leaderPriority] of [[3, 0], [5, 7]]) {
-  Deno.test(`one fixed follower of ${size} ends the outage, beside priority ${leaderPriority}`, async () => {
+  landingTest(`one fixed follower of ${size} ends the outage, beside priority ${leaderPriority}`, async () => {
     const { assertLeaderStays, deploy, follower, run, stores } = await brokenCluster(size, { leaderPriority });
     await assertLeaderStays();
     const fixed = await deploy(follower, FIXED);
@@ -41,14 +42,14 @@ for (const [size, leaderPriority] of [[3, 0], [5, 7]]) {
   });
 }
 
-Deno.test("a process that is rolled back leads, and a higher priority does not take leadership back", async () => {
+landingTest("a process that is rolled back leads, and a higher priority does not take leadership back", async () => {
   const { assertLeaderStays, deploy, follower, run } = await brokenCluster(3, { leaderPriority: 7 });
   const old = await deploy(follower, {});
   await assertLeaderStays();
   assertEquals([old.isLeader, await run(old.dispatch(1))], [true, 2]);
 });
 
-Deno.test("a process is offered leadership again once another has migrated the state", async () => {
+landingTest("a process is offered leadership again once another has migrated the state", async () => {
   const { deploy, follower, run, stores, clock } = await brokenCluster(3, { leaderPriority: 7 });
   const fixed = await deploy(follower, FIXED);
   await run(fixed.dispatch(1));

@@ -5,7 +5,7 @@ import { replicate, runOnLeader } from "../../../effects/mod.ts";
 import { adviseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
 import { nextSteps } from "../../../effects/runtime/findings/next_steps.ts";
 import { explainWait } from "../../../effects/runtime/node/forming/wording.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { Pods } from "../node/forming/pods.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "./screen.ts";
@@ -24,7 +24,7 @@ async function started(size: number) {
   return { ...world, members };
 }
 
-longTest("a leader that leaves causes neither a note nor a setback", async () => {
+landingTest("a leader that leaves causes neither a note nor a setback", async () => {
   const { clock, members, run } = await started(3);
   const others = members.filter(({ isLeader }) => !isLeader);
   await run(members.find(({ isLeader }) => isLeader)!.close());
@@ -32,7 +32,7 @@ longTest("a leader that leaves causes neither a note nor a setback", async () =>
   assertMatch(screenOf(others), /^Healthy.*\n {2}The job has been running.*\n\n/);
 });
 
-longTest("a cluster that stays below its expected size gets a note, and is still healthy", async () => {
+landingTest("a cluster that stays below its expected size gets a note, and is still healthy", async () => {
   const { clock, members, run } = await started(3);
   await clock.advance(35_000);
   await run(members[2].close());
@@ -45,7 +45,7 @@ longTest("a cluster that stays below its expected size gets a note, and is still
   assertMatch(screenOf([members[0]]), /^Healthy.*1 of the 3 expected members\. Node \d holds the only copy/s);
 });
 
-longTest("a voter that gives up leaving is named", async () => {
+landingTest("a voter that gives up leaving is named", async () => {
   const { clock, members, network, run } = await started(4);
   const ids = members.map(({ node }) => node.id);
   network.partition([ids.slice(0, 2), ids.slice(2)]);
@@ -54,7 +54,7 @@ longTest("a voter that gives up leaving is named", async () => {
   assertMatch(screenOf([members[0]]), new RegExp(`Note: Node ${ids[1]} gave up leaving`));
 });
 
-longTest("the departure of the only member with the job is a note until another one comes", async () => {
+landingTest("the departure of the only member with the job is a note until another one comes", async () => {
   const { clock, options, run } = simulatedWorld(4);
   const cluster = ["n1:1", "n2:1", "n3:1"];
   const start = (n: number, job?: () => void) =>
@@ -70,7 +70,7 @@ longTest("the departure of the only member with the job is a note until another 
   assertNotMatch(screenOf(others), /Note/);
 });
 
-longTest("a DNS outage is a note on the members while it lasts", async () => {
+landingTest("a DNS outage is a note on the members while it lasts", async () => {
   await using pods = new Pods();
   const members = await pods.add(3);
   pods.isDnsDown = true;

@@ -11,7 +11,7 @@ import { Machine } from "../../../effects/testing/sim/simulated_host/machine.ts"
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { servedJob } from "./served_job.ts";
 
@@ -64,7 +64,7 @@ Deno.test("every node knows where and since when a job runs, and an early return
   }
 });
 
-longTest("a move to the only process with the job is not attributed to a priority", async () => {
+landingTest("a move to the only process with the job is not attributed to a priority", async () => {
   const { clock, run, stores } = await started((id) => id === 3 ? () => {} : undefined);
   await clock.advance(3_000);
   right(await run(stores[2].node.transferLeadership(1)));
@@ -73,7 +73,7 @@ longTest("a move to the only process with the job is not attributed to a priorit
   assertEquals([last?.leader, last?.moveReason], [3, "JobAbsent"]);
 });
 
-longTest("one failure is logged with its stack and causes, and is no alarm", async () => {
+landingTest("one failure is logged with its stack and causes, and is no alarm", async () => {
   let runs = 0;
   const { assertAll, errors, job } = await started(() =>
     function sendInvoices() {
@@ -88,7 +88,7 @@ longTest("one failure is logged with its stack and causes, and is no alarm", asy
   assertMatch(String(errors[0].stack), /sendInvoices.*Caused by: Error: certificate has expired/s);
 });
 
-longTest("a job is failing while each run throws, even after a long time, and recovers when one lasts", async () => {
+landingTest("a job is failing while each run throws, even after a long time, and recovers when one lasts", async () => {
   let isBroken = true;
   const { assertAll, clock } = await started((_, clock) => async (signal) => {
     await wait(15_000, clock, signal);
@@ -101,7 +101,7 @@ longTest("a job is failing while each run throws, even after a long time, and re
   assertAll("running", 3, 0);
 });
 
-longTest("a pause beyond the lease is logged as an error, and repeated ones show as restarts", async () => {
+landingTest("a pause beyond the lease is logged as an error, and repeated ones show as restarts", async () => {
   const { assertAll, clock, errors, job, leader, machines } = await started(() => () => {});
   for (const ms of [300, 4_000, 4_000, 4_000]) {
     const { gate } = machines[leader() - 1];
@@ -119,7 +119,7 @@ longTest("a pause beyond the lease is logged as an error, and repeated ones show
   ]);
 });
 
-longTest("one abort after a recovery is no alarm, and the advice does not blame the latest node", async () => {
+landingTest("one abort after a recovery is no alarm, and the advice does not blame the latest node", async () => {
   const { assertAll, clock, job, leader, machines } = await started(() => () => {});
   const pause = async (): Promise<void> => {
     const { gate } = machines[leader() - 1];
@@ -137,7 +137,7 @@ longTest("one abort after a recovery is no alarm, and the advice does not blame 
   assertNotMatch(adviseOnJob(job(1))[0], /node \d/);
 });
 
-longTest("a job that keeps failing on three nodes yields only notes, also when the journals overflow", async () => {
+releaseTest("a job that keeps failing on three nodes yields only notes, also when the journals overflow", async () => {
   const { clock, stores } = await started(() => () => Promise.reject(new Error("Out of paper.")));
   for (const ms of [10_000, 300_000]) {
     await clock.advance(ms);
@@ -147,7 +147,7 @@ longTest("a job that keeps failing on three nodes yields only notes, also when t
   }
 });
 
-longTest("an isolated leader reports its abort and its stuck run, but no overlap", async () => {
+landingTest("an isolated leader reports its abort and its stuck run, but no overlap", async () => {
   const { clock, errors, isolate, job, leader } = await started(() => () => new Promise(() => {}));
   const id = leader();
   isolate(id);
@@ -162,7 +162,7 @@ longTest("an isolated leader reports its abort and its stuck run, but no overlap
   assertEquals(errors.filter((fields) => "overdueMs" in fields), []);
 });
 
-longTest("the job is absent when the only process that has it is down", async () => {
+landingTest("the job is absent when the only process that has it is down", async () => {
   const { clock, job, run, stores } = await started((id) => id === 1 ? () => {} : undefined);
   await run(stores[0].close());
   await clock.advance(3_000);
@@ -172,7 +172,7 @@ longTest("the job is absent when the only process that has it is down", async ()
   assertEquals((await started(() => undefined)).job(1), undefined);
 });
 
-longTest("a job that times out while it waits for a rollout has not failed", async () => {
+landingTest("a job that times out while it waits for a rollout has not failed", async () => {
   const { clock, job, runs } = await started(
     (id) => id === 1 ? (_signal, _fence, store) => store.dispatch(1, { timeoutMs: 500 }) : undefined,
     (id) => ({ appVersion: id === 1 ? 1 : 0 }),
@@ -182,26 +182,29 @@ longTest("a job that times out while it waits for a rollout has not failed", asy
   assertEquals(job(2).failures, 0);
 });
 
-longTest("a failing job is in the headlines and the metrics, but changes no probe or default exit code", async () => {
-  await using served = await servedJob(1);
-  const nodes = [served.addresses[0]];
-  const assertScreens = async (headline: RegExp, requiredCode: number): Promise<void> => {
-    for (const command of [statusCommand, doctorCommand]) {
-      const output = new CapturedOutput();
-      const codes = [await command.run({ nodes }, output), await command.run({ nodes, requireJob: true }, output)];
-      assertMatch(output.lines.join("\n"), headline);
-      assertEquals(codes, [0, requiredCode], output.lines[0]);
-    }
-  };
-  await assertScreens(/^(Healthy|No problem).*\n *The job has been running on node \d since/, 0);
-  await served.failWith(new Error("The password has expired."));
-  await assertScreens(/^The job is failing\..*failed \d times .*: The password has expired\.\n/s, 1);
-  const get = async (path: string): Promise<string> => await (await fetch(`http://${nodes[0]}${path}`)).text();
-  assertStringIncludes(await get("/health"), '"healthy":true');
-  assertMatch(await get("/metrics"), /job_state\{state="failing"\} 1.*\nraftfold_job_failures_total \d/s);
-});
+landingTest(
+  "a failing job is in the headlines and the metrics, but changes no probe or default exit code",
+  async () => {
+    await using served = await servedJob(1);
+    const nodes = [served.addresses[0]];
+    const assertScreens = async (headline: RegExp, requiredCode: number): Promise<void> => {
+      for (const command of [statusCommand, doctorCommand]) {
+        const output = new CapturedOutput();
+        const codes = [await command.run({ nodes }, output), await command.run({ nodes, requireJob: true }, output)];
+        assertMatch(output.lines.join("\n"), headline);
+        assertEquals(codes, [0, requiredCode], output.lines[0]);
+      }
+    };
+    await assertScreens(/^(Healthy|No problem).*\n *The job has been running on node \d since/, 0);
+    await served.failWith(new Error("The password has expired."));
+    await assertScreens(/^The job is failing\..*failed \d times .*: The password has expired\.\n/s, 1);
+    const get = async (path: string): Promise<string> => await (await fetch(`http://${nodes[0]}${path}`)).text();
+    assertStringIncludes(await get("/health"), '"healthy":true');
+    assertMatch(await get("/metrics"), /job_state\{state="failing"\} 1.*\nraftfold_job_failures_total \d/s);
+  },
+);
 
-longTest(
+releaseTest(
   "doctor names a voter that has never been seen at once, but exits with 0 during a staggered start",
   async () => {
     await using served = await servedJob(3, 2);
@@ -211,7 +214,7 @@ longTest(
   },
 );
 
-longTest("a job that blocks whichever process runs it is not moved around for ever", async () => {
+releaseTest("a job that blocks whichever process runs it is not moved around for ever", async () => {
   const { clock, leader, machines, runs } = await started(() => () => {});
   for (let i = 0; i < 60; i++) {
     const { gate } = machines[leader() - 1];
@@ -224,7 +227,7 @@ longTest("a job that blocks whichever process runs it is not moved around for ev
   assertEquals(nodes.length, 2, `it ran on ${nodes}`);
 });
 
-longTest(
+landingTest(
   "after a transfer to a paused process, the job goes to the third one at once, and the reason is true",
   async () => {
     for (const offset of [1, 2]) {
@@ -241,7 +244,7 @@ longTest(
   },
 );
 
-longTest("a dispatch that needs several slow entries is reported with its whole wait", async () => {
+landingTest("a dispatch that needs several slow entries is reported with its whole wait", async () => {
   const { clock, network, run, stores } = await started(() => undefined);
   network.set({ minDelayMs: 200, maxDelayMs: 200 });
   const began = clock.now();

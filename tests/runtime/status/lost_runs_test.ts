@@ -9,7 +9,7 @@ import { adviseOnJob, describeJob } from "../../../effects/runtime/status/descri
 import { Machine } from "../../../effects/testing/sim/simulated_host/machine.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { screenOf } from "./screen.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 
 async function started(size: number, tieBreaker?: number) {
@@ -56,7 +56,7 @@ Deno.test("kills of a sole process are counted and noted, but may be deploys and
 });
 
 for (const [size, runMs] of [[3, 0], [3, 20_000], [5, 2_000]]) {
-  longTest(`a job that ends each of ${size} processes after ${runMs} ms is failing until a run lasts`, async () => {
+  releaseTest(`a job that ends each of ${size} processes after ${runMs} ms is failing until a run lasts`, async () => {
     const { assertAll, clock, jobs, restart, runner } = await started(size);
     const deaths = 2 * size + 1; // enough in any order
     for (let i = 0; i < deaths; i++) await restart(await runner(), runMs);
@@ -80,7 +80,7 @@ Deno.test("a leader that dies and stays down is one abort, and no alarm", async 
   assertMatch(describeJob(jobs()[0])[1], /aborted on node \d before .*died/);
 });
 
-longTest("a follower that keeps crashing is a note while it is up, and no setback of the job", async () => {
+landingTest("a follower that keeps crashing is a note while it is up, and no setback of the job", async () => {
   const { assertAll, clock, members, restart, runner } = await started(3);
   for (let i = 0; i < 3; i++) await restart(await runner() % 3 + 1, 5_000);
   assertAll("running", 0);
@@ -89,7 +89,7 @@ longTest("a follower that keeps crashing is a note while it is up, and no setbac
   assertNotMatch(screenOf([...members.values()]), /Note/);
 });
 
-longTest("a rolling restart by kill is no alarm, even if it hits each process while it leads", async () => {
+landingTest("a rolling restart by kill is no alarm, even if it hits each process while it leads", async () => {
   const { assertAll, clock, ids, members, restart, run } = await started(5);
   for (const id of ids) {
     await run(members.get(id)!.node.transferLeadership(id));
@@ -107,7 +107,7 @@ for (
     { deaths: [1, 2, 1, 2, 1], tieBreaker: 3 },
   ]
 ) {
-  longTest(`two rolling restarts explain the deaths of the leaders ${deaths}, except for the last`, async () => {
+  landingTest(`two rolling restarts explain the deaths of the leaders ${deaths}, except for the last`, async () => {
     const { assertAll, clock, members, restart, run } = await started(3, tieBreaker);
     for (const [i, id] of deaths.entries()) {
       await run(members.get(id)!.node.transferLeadership(id));
@@ -118,7 +118,7 @@ for (
   });
 }
 
-longTest("rolling restarts in quick succession are no alarm, because followers end too", async () => {
+landingTest("rolling restarts in quick succession are no alarm, because followers end too", async () => {
   const { assertAll, ids, restart, runner } = await started(3);
   for (let round = 1; round <= 5; round++) {
     const leader = await runner();
@@ -142,7 +142,7 @@ Deno.test("the loser of a split vote counts as a restarted follower once it meet
   assertEquals(lost.report(100), { runs: [], sinceTerm: 7 });
 });
 
-longTest("a leader that was only cut off is counted once, and one that closes not at all", async () => {
+landingTest("a leader that was only cut off is counted once, and one that closes not at all", async () => {
   const { assertAll, clock, ids, isolate, jobs, members, network, run, runner } = await started(3);
   isolate(await runner());
   await clock.advance(6_000);
@@ -180,7 +180,7 @@ Deno.test("the advice on deaths points neither to a later abort nor to a single 
   }
 });
 
-longTest("a leader that keeps blocking does not blame its peers", async () => {
+landingTest("a leader that keeps blocking does not blame its peers", async () => {
   const { clock, machines, members } = await started(3);
   for (let i = 0; i < 7; i++) {
     const { gate } = machines[[...members.values()].find(({ isLeader }) => isLeader)!.node.id - 1];
@@ -193,7 +193,7 @@ longTest("a leader that keeps blocking does not blame its peers", async () => {
   assertNotMatch(screenOf([...members.values()]), /no quorum answered/);
 });
 
-longTest("a follower gives another one ten seconds before it calls that voter dead", async () => {
+landingTest("a follower gives another one ten seconds before it calls that voter dead", async () => {
   const { clock, kill, members, runner } = await started(4);
   await clock.advance(15_000);
   kill(await runner() % 4 + 1);

@@ -4,7 +4,7 @@ import { limitRepeats, replicate, silentLogger, SimulatedClock } from "../../../
 import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
 import { type Storage, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "./screen.ts";
 import { countingLogger } from "../../../effects/runtime/logging/recurring.ts";
@@ -105,7 +105,7 @@ Deno.test("a field `risk` that a user's transport logs does not affect the healt
   assertEquals(journal.remarks(1).map(({ isRisk }) => isRisk), [false]);
 });
 
-longTest("a lossy link that harms no request is a note", async () => {
+landingTest("a lossy link that harms no request is a note", async () => {
   const { clock, ids, network, options, run } = simulatedWorld(3);
   const stores = await run(Promise.all(ids.map((id) => replicate(options(id), (sum: number) => sum + 1, 0))));
   await clock.advance(3_000);

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { LANDING } from "../../support/tiers.ts";
 import manifest from "../../../deno.json" with { type: "json" };
 import { status } from "../../../effects/cli/cluster/doctor.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
@@ -13,7 +14,7 @@ const brief = (
 ) => [health, failureTolerance, members.map(({ state }) => state).join(" ")];
 
 describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }, () => {
-  it("describes every member, whichever node is asked", async () => {
+  it("describes every member, whichever node is asked", LANDING, async () => {
     await using kv = await servedKv();
     for (const id of kv.ids) {
       const overview = await kv.overview(id);
@@ -41,17 +42,21 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     assertMatch(lost.problems[0], /^No quorum/);
   });
 
-  it("does not count a partitioned member whose HTTP port answers, and forgets the problem after healing", async () => {
-    await using kv = await servedKv();
-    kv.isolate(1);
-    await kv.clock.advance(10_000);
-    assertEquals(brief(await kv.overview(1)), ["degraded", 0, "unreachable up up"]);
-    kv.network.healAll();
-    await kv.clock.advance(15_000);
-    assertEquals(brief(await kv.overview(1)), ["healthy", 1, "up up up"]);
-  });
+  it(
+    "does not count a partitioned member whose HTTP port answers, and forgets the problem after healing",
+    LANDING,
+    async () => {
+      await using kv = await servedKv();
+      kv.isolate(1);
+      await kv.clock.advance(10_000);
+      assertEquals(brief(await kv.overview(1)), ["degraded", 0, "unreachable up up"]);
+      kv.network.healAll();
+      await kv.clock.advance(15_000);
+      assertEquals(brief(await kv.overview(1)), ["healthy", 1, "up up up"]);
+    },
+  );
 
-  it("counts one full voter as failed, and blames its lag on its disk", async () => {
+  it("counts one full voter as failed, and blames its lag on its disk", LANDING, async () => {
     const disks = [1, 2, 3].map(() => memoryDisk({ capacity: 1_000_000 }));
     await using kv = await servedKv(disks);
     const fill = (id: number, bytes: number) => disks[id - 1].open("other", { create: true }).truncate(bytes);
@@ -84,7 +89,7 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     assertEquals([await kv.statusCode(3, "/health"), await kv.statusCode(3, "/ready")], [200, 503]);
   });
 
-  it("tells a removed node from a lost quorum", async () => {
+  it("tells a removed node from a lost quorum", LANDING, async () => {
     await using kv = await servedKv();
     right(await kv.run(kv.nodes[0].changeMembers({ remove: [3] })));
     await kv.clock.advance(12_000);
@@ -109,7 +114,7 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     assert(kv.nodes[0].status().commit > before, "the reset must be committed");
   });
 
-  it("is printed by the status command, with an exit code", async () => {
+  it("is printed by the status command, with an exit code", LANDING, async () => {
     await using kv = await servedKv();
     const tokenFile = await Deno.makeTempFile();
     const printed: string[] = [];

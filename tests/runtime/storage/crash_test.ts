@@ -2,10 +2,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { freshDisk, runWithCrashes } from "./crash.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
-longTest("synced data survives a crash at any point", async () => {
+releaseTest("synced data survives a crash at any point", async () => {
   const seen = new Map<string, number>();
   const count = (what: string): void => void seen.set(what, (seen.get(what) ?? 0) + 1);
   const notice = (text: string): void => count(text.replace(/\d+/g, "N"));

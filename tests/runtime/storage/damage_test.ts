@@ -11,6 +11,7 @@ import { foundModel, textOf } from "./model.ts";
 import { contentOf, FOLDER, loseSyncMark, make, open, put, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const SMALL = { segmentBytes: 1024 };
 
@@ -47,7 +48,7 @@ async function recoverCopy(disk: MemoryDisk): Promise<Awaited<ReturnType<typeof 
 
 for (const closed of [true, false]) {
   const state = closed ? "a clean shutdown" : "a crash";
-  Deno.test(`after ${state}, a flipped bit in the log is reported or loses nothing`, async () => {
+  landingTest(`after ${state}, a flipped bit in the log is reported or loses nothing`, async () => {
     const { disk, texts } = await populated({ closed });
     const outcomes = { damage: 0, tail: 0, nothing: 0 };
     for (const name of segmentsOn(disk)) {

@@ -11,10 +11,11 @@ import { make, open, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const SMALL = { segmentBytes: 2048 };
 
-Deno.test("synced data survives a disk that fills up at any point", async () => {
+landingTest("synced data survives a disk that fills up at any point", async () => {
   let full = 0;
   for (let capacity = 0; capacity < 12_000; capacity += times(capacity < 3200 ? 13 : 101, 307)) {
     const random = seededRandom(7);

@@ -10,6 +10,7 @@ import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { contentOf, FOLDER, make, open, put, segmentsOn } from "./opening.ts";
 import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const SMALL = { segmentBytes: 1024 };
 const LAST = { index: 20, term: 10 };
@@ -67,7 +68,7 @@ function assertMissing({ former, log }: Found, expected: readonly number[]): voi
 
 describe("rebuilding a corrupt data directory", () => {
   for (const age of [0, 1, 5, Infinity]) {
-    it(`never forgets an entry or a vote, with a sync mark that is ${age} records old`, async () => {
+    it(`never forgets an entry or a vote, with a sync mark that is ${age} records old`, LANDING, async () => {
       const { disk, marks } = await killed();
       let repairs = 0;
       for (const name of segmentsOn(disk)) {
@@ -205,7 +206,7 @@ describe("rebuilding a corrupt data directory", () => {
     assertGreater(O.toNullable(hardState)!.term, LAST.term);
   });
 
-  it("survives a crash at every step", async () => {
+  it("survives a crash at every step", LANDING, async () => {
     const { disk: before } = await killed(8);
     flip(before, "entry15");
     const random = seededRandom(2);

@@ -10,11 +10,11 @@ import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.t
 import { openTelemetryTracer } from "../../../effects/runtime/telemetry/open_telemetry.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { right } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
 
-testsThatNeed("env", "net")("one trace shows a write from the client to the state machine", async () => {
+landingTest("one trace shows a write from the client to the state machine", async () => {
   const spans: ReadableSpan[] = [];
   const processor = {
     onStart: () => {},

@@ -13,6 +13,7 @@ import type { NodeTracer } from "../../../effects/runtime/telemetry/trace.ts";
 import { noTracer, type Tracer } from "../../../effects/runtime/telemetry/tracer.ts";
 import { withServer } from "../../kv/http/client.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 interface Recorder {
   readonly tracer: Tracer & NodeTracer;
@@ -217,7 +218,7 @@ test("a span that the program itself has made active is the parent", () => {
   assertEquals(find(spans(), "GET /c").spanContext().traceId, TRACE);
 });
 
-netTest("one trace shows a write from the client to the state machine", async () => {
+landingTest("one trace shows a write from the client to the state machine", async () => {
   const { tracer, spans } = recorder();
   await withServer({ tracer }, async ({ ask, node }) => {
     node.proposing = () => {

@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 
 interface Exported {
@@ -56,13 +56,13 @@ const INSIDE = [
   ["raft.propose", "PUT /raw/{cf}/{key}"],
 ];
 
-longTest("OTEL_DENO=true exports a write's spans inside Deno's request span", async () => {
+landingTest("OTEL_DENO=true exports a write's spans inside Deno's request span", async () => {
   const spans = await exported(`traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", "PUT"], ...INSIDE], traces: [TRACE] });
   assertEquals(spans.find(({ name }) => name === "PUT")?.parentSpanId, SPAN);
 });
 
-longTest("a write joins the client's trace even if Deno ignores the header", async () => {
+landingTest("a write joins the client's trace even if Deno ignores the header", async () => {
   const spans = await exported(`Traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", SPAN], ...INSIDE], traces: [TRACE] });
 });

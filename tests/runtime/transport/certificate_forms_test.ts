@@ -6,6 +6,7 @@ import { isGranted } from "../../support/permissions.ts";
 import { type Authority, type Certificate, makeAuthority, makeCertificate } from "./certificates.ts";
 import { type Folder, makeFolder, tlsWorld } from "./tls_world.ts";
 import { isConnected, start, startCluster, stop } from "./world.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const NAMES = ["node-1.raftfold", "node-2.raftfold"];
 
@@ -22,7 +23,7 @@ describe("certificate forms", { ignore: !isGranted("net", "read", "write") }, ()
     await stop(world, a, b);
   }
 
-  it("verifies RSA-PSS, and refuses to start with a salt length that the runtime lacks", async () => {
+  it("verifies RSA-PSS, and refuses to start with a salt length that the runtime lacks", LANDING, async () => {
     const ca = makeAuthority("rsa", undefined, "RSA");
     const certificate = makeCertificate(ca, NAMES);
     await assertConnects(certificate, ca);

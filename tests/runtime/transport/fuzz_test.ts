@@ -11,11 +11,11 @@ import { newContext, type TransportContext } from "../../../effects/runtime/tran
 import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.ts";
 import { DEFAULT_LIMITS } from "../../../effects/runtime/transport/limits.ts";
 import { InboundSnapshot } from "../../../effects/runtime/transport/tcp/snapshot_transfer.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
 import { cut, malformed } from "./malformed.ts";
 import { frameOf, hello, Stranger } from "./stranger.ts";
 import { bytesOf, CLUSTER, commitOf, heartbeat, Inbox, start, startCluster, stop, tcpWorld } from "./world.ts";
 import { times } from "../../support/times.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const FRAMES = times(100_000, 4_000);
 
@@ -58,7 +58,7 @@ class Victim {
   }
 }
 
-Deno.test(`${FRAMES} malformed frames close only their own connections and are counted`, () => {
+releaseTest(`${FRAMES} malformed frames close only their own connections and are counted`, () => {
   const random = seededRandom(7);
   const victim = new Victim();
   const { counters } = victim.context;
@@ -117,7 +117,7 @@ Deno.test("frames are found at any chunk boundary, and none after corruption", (
   }
 });
 
-testsThatNeed("net")("malformed frames on real sockets affect no other connection", async () => {
+landingTest("malformed frames on real sockets affect no other connection", async () => {
   const world = tcpWorld();
   const random = seededRandom(11);
   const members = await startCluster(world, 2);

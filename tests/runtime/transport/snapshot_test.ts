@@ -24,6 +24,7 @@ import {
   startCluster,
   stop,
 } from "./world.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** A scripted sender that has completed its handshake. */
 async function sender(world: PipeWorld, node: Member): Promise<Stranger> {
@@ -50,7 +51,7 @@ async function receiver(world: PipeWorld, node: Member, play: (stranger: Strange
 
 const offer: Packet = { type: "Offer", message: installSnapshot(9, 1), size: 10 };
 
-Deno.test("a snapshot", async (t) => {
+landingTest("a snapshot", async (t) => {
   await t.step("resumes after broken connections as long as it makes progress", async () => {
     const world = pipeWorld();
     let breaks = 20;

@@ -39,6 +39,7 @@ import { anyEntry, anyProposal, entryId, hardState, messages } from "./arbitrari
 import { assertRefused, assertRoundTrip, type Codec } from "./round_trip.ts";
 import { CHANGE, CONFIGURATION, ENTRIES, SNAPSHOT } from "./samples.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const TYPES: readonly EntryType[] = ["normal", "confChange", "confChangeV2", "empty"];
 
@@ -55,7 +56,7 @@ const configurations: Codec<ConfigurationIds> = { write: writeConfiguration, rea
 const snapshots: Codec<Snapshot> = { write: writeSnapshot, read: readSnapshot };
 const changes: Codec<ConfChange> = { write: writeConfChange, read: readConfChange };
 
-Deno.test("An entry", async (t) => {
+landingTest("An entry", async (t) => {
   await t.step("round-trips after any position", () => {
     fc.assert(
       fc.property(anyEntry, entryId, (entry, before) => assertRoundTrip(behind(before), entry)),

@@ -14,13 +14,14 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { FrameCollector } from "./frame_collector.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 /** The largest payload that the length field can express. */
 const MAX_PAYLOAD_BYTES = 0xffff_ffff;
 
 const MAXIMUM = 1 << 20;
 
-Deno.test("A frame", async (t) => {
+landingTest("A frame", async (t) => {
   await t.step("round-trips any payload", () => {
     for (const length of [0, 1, 39, 40, 41, 127, 128, 1000, 70_000]) {
       const payload = filled(length);
@@ -114,7 +115,7 @@ Deno.test("A frame", async (t) => {
   });
 });
 
-Deno.test("FrameStream", async (t) => {
+landingTest("FrameStream", async (t) => {
   await t.step("finds frames at any chunk boundary", () => {
     const random = seededRandom(1);
     const payloads = fc.array(fc.oneof(fc.nat({ max: 12 }), fc.nat({ max: 300 }), fc.nat({ max: 20_000 })), {

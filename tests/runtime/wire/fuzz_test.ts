@@ -24,6 +24,7 @@ import { EFFECTS, MESSAGES, NODES } from "./samples.ts";
 import { times } from "../../support/times.ts";
 import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import { FrameCollector } from "./frame_collector.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const ROUNDS = times(40_000);
 
@@ -33,7 +34,7 @@ const VALID: readonly Uint8Array[] = [
   ...fc.sample(anyMessage, { seed: 1, numRuns: 400 }),
 ].map((message) => encode(message, writeMessage));
 
-Deno.test("decodePeerMessage() rejects or round-trips", async (t) => {
+landingTest("decodePeerMessage() rejects or round-trips", async (t) => {
   await t.step("random bytes", () => {
     const random = seededRandom(1);
     const read = count(ROUNDS, () => {
@@ -85,7 +86,7 @@ Deno.test("decodePeerMessage() rejects or round-trips", async (t) => {
   });
 });
 
-Deno.test("The recording codecs reject or round-trip", async (t) => {
+landingTest("The recording codecs reject or round-trip", async (t) => {
   const kinds: readonly Kind[] = [
     kind({ write: writeMessage, read: readMessage }, Object.values(MESSAGES)),
     kind({ write: writeNode, read: readNode }, Object.values(NODES)),

@@ -8,6 +8,7 @@ import { messages } from "./arbitraries.ts";
 import { assertRefused, assertRoundTrip, type Codec, observable } from "./round_trip.ts";
 import { MESSAGES } from "./samples.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const codec: Codec<Message> = { write: writeMessage, read: readMessage };
 const TYPES = Object.keys(MESSAGES) as readonly MessageType[];
@@ -22,7 +23,7 @@ const HOST: readonly MessageType[] = [
   "Resign",
 ];
 
-Deno.test("A message round-trips:", async (t) => {
+landingTest("A message round-trips:", async (t) => {
   for (const type of TYPES) {
     await t.step(type, () => {
       assertRoundTrip(codec, MESSAGES[type]);

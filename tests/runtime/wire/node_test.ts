@@ -29,6 +29,7 @@ import { right } from "../../support/either.ts";
 import { assertRefused, assertRoundTrip, type Codec, observable } from "./round_trip.ts";
 import { ENTRIES, NODES } from "./samples.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const codec: Codec<Node> = { write: writeNode, read: readNode };
 const logs: Codec<Log> = { write: writeLog, read: readLog };
@@ -36,7 +37,7 @@ const options: Codec<Options> = { write: writeOptions, read: readOptions };
 
 const POOL = nodesOfEachRole(60);
 
-Deno.test("A node round-trips", async (t) => {
+landingTest("A node round-trips", async (t) => {
   for (const role of ROLES) {
     await t.step(`as a ${role}`, () => assertRoundTrip(codec, NODES[role]));
     await t.step(`as a ${role} from a running cluster`, () => {
@@ -58,7 +59,7 @@ Deno.test("A node round-trips", async (t) => {
   });
 });
 
-Deno.test("A decoded node", async (t) => {
+landingTest("A decoded node", async (t) => {
   await t.step("behaves like the original", () => {
     fc.assert(
       fc.property(fc.constantFrom(...POOL), fc.array(plausibleMessages(), { maxLength: 8 }), recordOngoing),

@@ -13,6 +13,7 @@ import { assertRefused, assertRoundTrip, type Codec } from "./round_trip.ts";
 import { EFFECTS, FAULT_REASONS, MESSAGES, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "./samples.ts";
 import { readOutbox, writeOutbox } from "./outbox_codec.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const outboxes: Codec<Outbox> = { write: writeOutbox, read: readOutbox };
 const effects: Codec<Effect> = { write: writeEffect, read: EFFECT.read };
@@ -36,7 +37,7 @@ Deno.test("An effect round-trips:", async (t) => {
   });
 });
 
-Deno.test("An outbox round-trips", async (t) => {
+landingTest("An outbox round-trips", async (t) => {
   await t.step("from arbitrary nodes", () => {
     const pool = fc.constantFrom(...nodesOfEachRole(60));
     fc.assert(

@@ -4,7 +4,7 @@ import { bundledWorkloads } from "../../../effects/testing/bench/bundled.ts";
 import { measureAllocation } from "../../../effects/testing/bench/node_workload.ts";
 import { measure, type Stopwatch } from "../../../effects/testing/bench/workloads.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const CHECKSUMS = {
   W1: 1171923336,
@@ -20,17 +20,17 @@ const CHECKSUMS = {
 const stopped: Stopwatch = { cpu: () => 0, wall: () => 0 };
 
 for (const [name, checksum] of Object.entries(CHECKSUMS)) {
-  Deno.test(`${name} produces the same checksum as other Raft implementations`, () => {
+  landingTest(`${name} produces the same checksum as other Raft implementations`, () => {
     assertEquals(measure(name, 128, stopped, 128).checksum, checksum, `the checksum of ${name}`);
   });
 }
 
-longTest("bundled workloads give the same results", async () => {
+landingTest("bundled workloads give the same results", async () => {
   const { measure } = right(await bundledWorkloads());
   assertEquals(measure("W5", 128, stopped, 128).checksum, CHECKSUMS.W5, "the checksum of W5");
 });
 
-longTest("W9 counts the bytes that a write allocates", async () => {
+releaseTest("W9 counts the bytes that a write allocates", async () => {
   const { bytesPerWrite } = await measureAllocation(20_000);
   assertGreater(bytesPerWrite, 1_000, "three nodes decode the command");
   assertLess(bytesPerWrite, 10_000, "the margin is for code that is not optimized yet");

@@ -7,6 +7,7 @@ import { foldLog, Node } from "../../../effects/replay/message_log/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { ClusterViolation, createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
 import { times } from "../../support/times.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 describe("test cluster", () => {
   it("elects a new leader when the old one is partitioned, and deposes the old one after healing", () => {
@@ -82,7 +83,7 @@ describe("test cluster", () => {
     assertEquals(cluster.drop({ from: 1 }).deliver({ to: 3 }).node(3).vote, O.some(2));
   });
 
-  it("converges after random faults, and its message log folds to the same states", () => {
+  it("converges after random faults, and its message log folds to the same states", LANDING, () => {
     for (let seed = 0; seed < times(100, 4); seed++) {
       const { next } = seededRandom(seed);
       let cluster = createCluster(5, { seed, latency: [0, 2], raft: { preVote: seed % 2 === 0 } });

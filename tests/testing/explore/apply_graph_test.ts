@@ -4,7 +4,7 @@ import { assertExplored, ExplorationFailure, explore } from "../../../effects/te
 import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
 import type { StateMachine } from "../../../effects/runtime/node/contract/state_machine.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 type Counter = StateMachine<number, number>;
 
@@ -33,13 +33,13 @@ function counting(fault: "none" | "batch" | "snapshot"): App<number, number> {
   return { machine: () => counter(fault), command: (random) => 1 + Math.floor(random.next() * 9) };
 }
 
-longTest("a correct state machine passes", async () => {
+landingTest("a correct state machine passes", async () => {
   const exploration = await explore({ terms: 1, proposals: 2, inFlight: 1 }, { app: counting("none") });
   assertExplored(exploration);
   assertArrayIncludes(exploration.invariants, ["Every node gives the same replies"]);
 });
 
-Deno.test("detects replies that depend on batch boundaries", async () => {
+landingTest("detects replies that depend on batch boundaries", async () => {
   const exploration = await explore({ terms: 1, proposals: 2, inFlight: 1 }, { app: counting("batch") });
   const error = assertThrows(() => assertExplored(exploration), ExplorationFailure);
   assertEquals(error.message.split("\n"), [
@@ -49,7 +49,7 @@ Deno.test("detects replies that depend on batch boundaries", async () => {
   ]);
 });
 
-longTest("detects an incomplete snapshot", async () => {
+releaseTest("detects an incomplete snapshot", async () => {
   const bounds = { terms: 1, proposals: 2, snapshots: 1, inFlight: 1 };
   assertExplored(await explore(bounds, { app: counting("none") }));
   const exploration = await explore(bounds, { app: counting("snapshot") });

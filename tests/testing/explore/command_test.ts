@@ -2,6 +2,7 @@ import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { exploreCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { Command } from "commander";
+import { landingTest } from "../../support/tiers.ts";
 // The command loads this module lazily, which would need read access under --no-check.
 import "../../../effects/cli/testing/explore.ts";
 
@@ -24,7 +25,7 @@ function lineOf({ lines }: CapturedOutput, name: string): string {
   return lines.find((line) => line.startsWith(name))?.slice(12).trim() ?? "";
 }
 
-Deno.test("explore prints a table and exits with 0", async () => {
+landingTest("explore prints a table and exits with 0", async () => {
   const { code, output } = await run("--terms", "1", "--proposals", "1", "--in-flight", "1");
   assertEquals([code, output.errors], [0, []]);
   const names = output.lines.map((line) => line.slice(0, 12).trim()).filter((name) => name !== "");
@@ -45,12 +46,12 @@ Deno.test("explore prints a table and exits with 0", async () => {
   assert(output.lines[0].endsWith("(complete)"), output.lines[0]);
 });
 
-Deno.test("explore --preset checks the number of states", async () => {
+landingTest("explore --preset checks the number of states", async () => {
   const { code, output } = await run("--preset", "small");
   assertEquals([code, lineOf(output, "recorded")], [0, "5,089 states for the preset small"]);
 });
 
-Deno.test("explore skips the state count check when options override the preset", async () => {
+landingTest("explore skips the state count check when options override the preset", async () => {
   const changed: readonly (readonly [args: readonly string[], names: string])[] = [
     [["--terms", "1"], "--terms"],
     [["--nodes", "2", "--in-flight", "1"], "--nodes, --in-flight"],
@@ -104,7 +105,7 @@ Deno.test("explore fails if a goal is never reached", async () => {
   assertMatch(output.lines.at(-1) ?? "", /^Goals not reached: a leader is elected in term 1/);
 });
 
-Deno.test("explore --recovery reports the number of host combinations checked", async () => {
+landingTest("explore --recovery reports the number of host combinations checked", async () => {
   const { code, output } = await run("--terms", "1", "--proposals", "0", "--recovery", "--no-symmetry");
   assertEquals(code, 0);
   assert(

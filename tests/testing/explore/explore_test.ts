@@ -9,7 +9,7 @@ import {
   type ExploreProgress,
 } from "../../../effects/testing/explore/mod.ts";
 import { Fingerprints, PairTable, UNKNOWN } from "../../../effects/testing/explore/tables.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 // State counts, up to symmetry, of small explorations that each exercise one kind of event.
 const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
@@ -30,14 +30,14 @@ const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
 ];
 
 for (const { bounds, states } of SMALL) {
-  const test = states > 6_000 ? longTest : Deno.test;
+  const test = states > 6_000 ? landingTest : Deno.test;
   test(`${JSON.stringify(bounds)} has no violation and the expected state count`, async () => {
     const exploration = await explore(bounds);
     assertExplored(exploration, { states });
   });
 }
 
-longTest("no event exceeds its budget", async () => {
+releaseTest("no event exceeds its budget", async () => {
   const bounds: Partial<Record<Budget, number>> = {
     ...{ proposals: 1, duplicates: 1, crashes: 1, beats: 1, reads: 1, transfers: 1, checks: 1, unreachable: 1 },
     ...{ snapshots: 1, changes: 1, drops: 1, timeouts: 2, corruptions: 1, losses: 1 },
@@ -60,7 +60,7 @@ longTest("no event exceeds its budget", async () => {
   assertEquals([...least.values()], BUDGETS.map(() => 0));
 });
 
-Deno.test("goals get a shortest path, and an unreached goal is a failure", async () => {
+landingTest("goals get a shortest path, and an unreached goal is a failure", async () => {
   const exploration = await explore({ proposals: 0 }, {
     goals: [
       {
@@ -80,7 +80,7 @@ Deno.test("goals get a shortest path, and an unreached goal is a failure", async
   assertThrows(() => assertExplored(exploration), ExplorationFailure, "Goals not reached: pigs fly.");
 });
 
-longTest("an exploration that stops early is reported as incomplete", async () => {
+releaseTest("an exploration that stops early is reported as incomplete", async () => {
   const seen: ExploreProgress[] = [];
   const exploration = await explore({ proposals: 2 }, { maxStates: 100_000, progress: (now) => void seen.push(now) });
   assertEquals([exploration.exhausted, exploration.counterexample], [false, null]);
@@ -93,7 +93,7 @@ longTest("an exploration that stops early is reported as incomplete", async () =
   assertEquals(narrow.exhausted, false);
 });
 
-Deno.test("maxStates limits the search, which is complete if all states fit", async () => {
+landingTest("maxStates limits the search, which is complete if all states fit", async () => {
   const bounds: Bounds = { proposals: 0 };
   for (const maxStates of [1, 100, 5_088]) {
     const { states, exhausted } = await explore(bounds, { maxStates });
@@ -108,7 +108,7 @@ Deno.test("an unexpected number of states is a failure", async () => {
   assertThrows(() => assertExplored(exploration, { states: 7 }), ExplorationFailure, "Expected 7 distinct states");
 });
 
-longTest("a state takes at most 200 bytes, and collisions are improbable", async () => {
+releaseTest("a state takes at most 200 bytes, and collisions are improbable", async () => {
   const { bytesPerState, collisionProbability, states } = await explore({ terms: 2, proposals: 1 });
   assert(bytesPerState <= 200, `${bytesPerState} bytes`);
   assertEquals(collisionProbability, states ** 2 / 2 ** 65);

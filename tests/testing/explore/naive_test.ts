@@ -2,7 +2,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import { type Bounds, explore, type ExploreOptions, type WorldView } from "../../../effects/testing/explore/mod.ts";
 import { ghostKey } from "../../../effects/testing/explore/ghost.ts";
 import { naiveStates, orbits, textOnce, withoutMessages } from "./naive.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 const SWAP = [[1, 2], [2, 1]];
 const PERMUTATIONS = [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]];
@@ -18,7 +18,7 @@ const PAIRS: readonly Bounds[] = [
 ];
 
 for (const [i, bounds] of PAIRS.entries()) {
-  const test = i === 1 ? Deno.test : longTest; // the smallest
+  const test = i === 1 ? Deno.test : releaseTest; // the smallest
   test(`${JSON.stringify(bounds)} has the reference checker's state count, with and without symmetry`, async () => {
     const naive = naiveStates(bounds);
     const plain = await explore(bounds, { symmetry: false, keepUseless: true });
@@ -36,7 +36,7 @@ for (const [i, bounds] of PAIRS.entries()) {
   });
 }
 
-longTest("three nodes have the reference checker's state count, with and without symmetry", async () => {
+releaseTest("three nodes have the reference checker's state count, with and without symmetry", async () => {
   const bounds: Bounds = { nodes: 3, terms: 1, proposals: 0 };
   const naive = naiveStates(bounds);
   const options: ExploreOptions = { keepUseless: true };

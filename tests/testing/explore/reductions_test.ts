@@ -1,6 +1,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
 import { type Bounds, explore, type ExploreOptions } from "../../../effects/testing/explore/mod.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const BOUNDS: Bounds = { terms: 2, proposals: 0, inFlight: 1 };
 
@@ -16,17 +17,17 @@ function dislikesVoting(before: Node, message: Message): Step {
   return step(before, message);
 }
 
-Deno.test("the reductions are sound for the production reducer", async () => {
+landingTest("the reductions are sound for the production reducer", async () => {
   const { keptUseless, symmetries } = await explore(BOUNDS);
   assertEquals([keptUseless, symmetries], [false, 6]);
 });
 
-Deno.test("stale messages are kept for a reducer that reacts to them", async () => {
+landingTest("stale messages are kept for a reducer that reacts to them", async () => {
   const { keptUseless, counterexample } = await explore(BOUNDS, { step: countsStaleVotes });
   assertEquals([keptUseless, counterexample?.check], [true, "Election Safety"]);
 });
 
-Deno.test("symmetry is disabled for a reducer that depends on node IDs", async () => {
+landingTest("symmetry is disabled for a reducer that depends on node IDs", async () => {
   const { symmetries, states } = await explore(BOUNDS, { step: dislikesVoting });
   assertEquals(symmetries, 1);
   assertEquals(states, (await explore(BOUNDS, { step: dislikesVoting, symmetry: false })).states);

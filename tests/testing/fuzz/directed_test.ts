@@ -6,7 +6,7 @@ import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzRaft, fuzzSubject, planOf } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { withCalls, withMessages } from "./paper_raft.ts";
 
@@ -25,7 +25,7 @@ Deno.test("a count adds directed schedules, and a list or a range does not", () 
   assertEquals(fuzzOptions.seeds.parse("1..5000000001")._tag, "Left");
 });
 
-longTest("the summary of a count omits its directed schedule, and says what that reached", async () => {
+releaseTest("the summary of a count omits its directed schedule, and says what that reached", async () => {
   const [counted, listed] = [await fuzzRaft(withCalls(), { seeds: 1 }), await fuzzRaft(withCalls(), { seeds: [1] })];
   assertEquals({ ...counted, coverage: "" }, { ...listed, coverage: "" });
   assertMatch(counted.coverage ?? "", /1 directed schedule reached: .*a late append.* Not reached: .*a late snapshot/);
@@ -33,7 +33,7 @@ longTest("the summary of a count omits its directed schedule, and says what that
 });
 
 for (const [name, create] of Object.entries({ calls: withCalls(), messages: withMessages({ hasEmptyEntry: true }) })) {
-  longTest(`a correct Raft with ${name} passes directed schedules, which reach every situation`, async () => {
+  releaseTest(`a correct Raft with ${name} passes directed schedules, which reach every situation`, async () => {
     const { coverage = "", unchecked } = await fuzzRaft(create, {
       seeds: directed(times(40, 5)),
       exerciseSnapshots: true,
@@ -43,7 +43,7 @@ for (const [name, create] of Object.entries({ calls: withCalls(), messages: with
   });
 }
 
-longTest("a directed schedule is shrunk, and its number repeats it", async () => {
+releaseTest("a directed schedule is shrunk, and its number repeats it", async () => {
   const create = withMessages({ bug: "clears its vote as it steps down" });
   const run = (seeds: { from: number; to: number } | number[]): Promise<FuzzFailure> =>
     assertRejects(() => fuzzRaft(create, { seeds }), FuzzFailure);
@@ -52,7 +52,7 @@ longTest("a directed schedule is shrunk, and its number repeats it", async () =>
   assertEquals((await run([seed])).log, log);
 });
 
-longTest("a voter is asked by three rivals, although their calls have failed by then", async () => {
+releaseTest("a voter is asked by three rivals, although their calls have failed by then", async () => {
   const create = withCalls({ bug: "saves a vote only with a new term" });
   assertEquals((await assertRejects(() => fuzzRaft(create, { seeds: directed(4) }), FuzzFailure)).rule, "two-votes");
 });
@@ -91,7 +91,7 @@ async function observedFaults(without: readonly ("delays" | "duplicates" | "part
   return [...seen].sort();
 }
 
-longTest("a directed schedule uses no fault that is omitted", async () => {
+releaseTest("a directed schedule uses no fault that is omitted", async () => {
   assertEquals(await observedFaults(["delays", "restarts"]), ["duplicates", "partitions", "snapshots"]);
   assertEquals(await observedFaults(["duplicates", "snapshots"]), ["delays", "partitions", "restarts"]);
   assertEquals(await observedFaults(["partitions", "restarts"]), ["duplicates", "snapshots"]);

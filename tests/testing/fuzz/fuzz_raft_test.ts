@@ -7,7 +7,7 @@ import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts
 import { runSchedule } from "../../../effects/testing/fuzz/run.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { FAULTS } from "../../replay/stories/faults.ts";
 import { isFullRun } from "../../support/times.ts";
 import { withCalls, withMessages } from "./paper_raft.ts";
@@ -27,11 +27,14 @@ function encoded(create: Create, encode: (json: string) => string, decode: (text
   };
 }
 
-longTest("fuzzRaft blames a timer and not the adapter if faults stop a cluster before its first commit", async () => {
-  const { log, message } = await failureOf(withCalls({ bug: "campaigns only once" }), { seeds: 1 });
-  assertEquals(log.includes("raftfold: applied"), false);
-  assertMatch(message, /no-progress.*timer is not restarted/s);
-});
+releaseTest(
+  "fuzzRaft blames a timer and not the adapter if faults stop a cluster before its first commit",
+  async () => {
+    const { log, message } = await failureOf(withCalls({ bug: "campaigns only once" }), { seeds: 1 });
+    assertEquals(log.includes("raftfold: applied"), false);
+    assertMatch(message, /no-progress.*timer is not restarted/s);
+  },
+);
 
 Deno.test("a recovery with endless messages ends early only if the run has a violation", async () => {
   const create: Create = ({ peers, send }) => ({ receive() {}, propose() {}, tick: () => send(peers[0], {}) });
@@ -55,20 +58,23 @@ function sample<A>(all: readonly A[]): readonly A[] {
 }
 
 for (const { name, step } of sample(FAULTS.filter(({ name }) => !MISSED.includes(name)))) {
-  longTest(`fuzzRaft fails a reducer in which ${name}`, async () => {
+  releaseTest(`fuzzRaft fails a reducer in which ${name}`, async () => {
     assertMatch((await failureOf(reducerNode({ maxSizePerMsg: 0 }, step))).message, /Usual cause/);
   });
 }
 
-Deno.test("a failure of fuzzRaft has a shrunk schedule and a log that proves it, and its seed repeats it", async () => {
-  const create = withMessages({ bug: "votes twice" });
-  const { log, message, rule, seed } = await failureOf(create);
-  assertEquals([rule, right(checkLog(log)).violations[0].rule], ["two-votes", "two-votes"]);
-  assertMatch(message, /shrunk from \d\d events to \d\.$/);
-  assertEquals((await failureOf(create, { seeds: [seed] })).log, log);
-});
+landingTest(
+  "a failure of fuzzRaft has a shrunk schedule and a log that proves it, and its seed repeats it",
+  async () => {
+    const create = withMessages({ bug: "votes twice" });
+    const { log, message, rule, seed } = await failureOf(create);
+    assertEquals([rule, right(checkLog(log)).violations[0].rule], ["two-votes", "two-votes"]);
+    assertMatch(message, /shrunk from \d\d events to \d\.$/);
+    assertEquals((await failureOf(create, { seeds: [seed] })).log, log);
+  },
+);
 
-Deno.test("fuzzRaft simulates the global timers on request, and restores them", async () => {
+landingTest("fuzzRaft simulates the global timers on request, and restores them", async () => {
   const before = [setInterval, Date.now, performance.now, Math.random];
   const create: Create = (host) =>
     withCalls()({
@@ -80,7 +86,7 @@ Deno.test("fuzzRaft simulates the global timers on request, and restores them", 
   assertEquals([setInterval, Date.now, performance.now, Math.random], before);
 });
 
-longTest("fuzzRaft says what it could not check, and still compares applied commands", async () => {
+releaseTest("fuzzRaft says what it could not check, and still compares applied commands", async () => {
   const unchecked = async (create: Create): Promise<string> =>
     (await fuzzSubject({ create }, { seeds: 3 })).unchecked.join();
   const store = { get: () => undefined, set: () => {} };
@@ -99,7 +105,7 @@ longTest("fuzzRaft says what it could not check, and still compares applied comm
   assertEquals((await failureOf(encoded(withMessages({ bug: "never truncates" }), btoa, atob))).rule, "invariant");
 });
 
-longTest("fuzzRaft says if a seed does not repeat", async () => {
+landingTest("fuzzRaft says if a seed does not repeat", async () => {
   let sent = 0;
   const create = encoded(withMessages({ bug: "votes twice" }), (json) => json.replace("{", `{"n":${sent++},`), String);
   assertStringIncludes((await failureOf(create)).message, "may not repeat");

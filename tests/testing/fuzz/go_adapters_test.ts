@@ -4,14 +4,14 @@ import { dirname } from "node:path";
 import { MessageReader } from "../../../effects/testing/fuzz/messages.ts";
 import { ROOT } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { longDefinition, runsLongTests } from "../../support/long.ts";
+import { RELEASE, runsReleaseTests } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 
-const version = runsLongTests
+const version = runsReleaseTests
   ? await Promise.try(() => new Deno.Command("go", { args: ["version"] }).output()).catch(() => null)
   : null;
 const hasGo = Number(/go1\.(\d+)/.exec(new TextDecoder().decode(version?.stdout))?.[1]) >= 25;
-if (runsLongTests && !hasGo) console.warn("SKIPPED: the adapters for the courses, without Go 1.25.");
+if (runsReleaseTests && !hasGo) console.warn("SKIPPED: the adapters for the courses, without Go 1.25.");
 
 const MODULE = "github.com/pingcap-incubator/tinykv";
 
@@ -97,10 +97,7 @@ async function checkAdapters(): Promise<void> {
   assertMatch(stdout, /deadlock: the mutex locked at .*lock_test\.go:2 /);
 }
 
-Deno.test({
-  ...longDefinition(
-    "the Go adapters are formatted and vetted, show bare heartbeats and verdicts, and locate a deadlock",
-    checkAdapters,
-  ),
+Deno.test("the Go adapters are formatted and vetted, show bare heartbeats and verdicts, and locate a deadlock", {
+  ...RELEASE,
   ignore: !hasGo,
-});
+}, checkAdapters);

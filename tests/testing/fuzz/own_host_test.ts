@@ -5,7 +5,7 @@ import { CAUSE_IDS, FuzzFailure } from "../../../effects/testing/fuzz/failure.ts
 import { fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { isDistinctive, partsIn } from "../../../effects/testing/fuzz/own_messages.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { type HostHabits, ownHost } from "./own_host.ts";
 
@@ -18,24 +18,24 @@ const CORRECT: Readonly<Record<string, HostHabits>> = {
 };
 
 for (const [name, habits] of Object.entries(CORRECT)) {
-  longTest(`fuzzRaft passes a correct host with ${name}, with every rule on`, async () => {
+  landingTest(`fuzzRaft passes a correct host with ${name}, with every rule on`, async () => {
     const { unchecked } = await fuzzRaft(ownHost(habits), { seeds: times(40, 2), exerciseSnapshots: true });
     assertEquals(unchecked, []);
   });
 }
 
-longTest("the learners of a host do not count towards a majority", async () => {
+releaseTest("the learners of a host do not count towards a majority", async () => {
   const create = ownHost({ configuration: { ...ofVoters(1, 2, 3), learners: [4, 5] } });
   assertEquals((await fuzzRaft(create, { seeds: times(10, 1), nodes: 5 })).unchecked, []);
 });
 
-longTest("a host whose snapshots are not recognized gets a partial check, and is not blamed", async () => {
+releaseTest("a host whose snapshots are not recognized gets a partial check, and is not blamed", async () => {
   const create = ownHost({ wire: "opaque snapshots" });
   const { unchecked } = await fuzzSubject({ create }, { seeds: times(20, 2), exerciseSnapshots: true });
   assertMatch(unchecked.join(), /"unknown":"eyJ.* was not recognized/);
 });
 
-longTest("a host may send its votes again after a restart", async () => {
+releaseTest("a host may send its votes again after a restart", async () => {
   const create = (host: RaftHost): CompactingNode => {
     const stored = (): readonly (readonly [number, unknown])[] => host.store.get("outbox") ?? [];
     for (const [to, packet] of stored()) host.send(to, packet);

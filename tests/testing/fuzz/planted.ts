@@ -6,7 +6,7 @@ import { CAUSE_IDS, FuzzFailure } from "../../../effects/testing/fuzz/failure.ts
 import { fuzzSubject, type StageOptions, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { isFullRun } from "../../support/times.ts";
 
 export interface PlantedRow {
@@ -68,7 +68,7 @@ function assertOutcome(
 /** A full run also checks that a default run finds each bug, and applies the row to that report too. */
 export function testRows(rows: readonly PlantedRow[]): void {
   for (const row of rows) {
-    longTest(`fuzzRaft names the cause if ${row.name}`, async () => {
+    releaseTest(`fuzzRaft names the cause if ${row.name}`, async () => {
       const first = isFullRun ? await outcomeOf(row) : null;
       if (first !== null) assertOutcome(row, !row.isWarning || row.isUnsafe === true, first);
       if (first?.failure?.seed !== row.seed) assertOutcome(row, !row.isWarning, await outcomeOf(row, [row.seed]));

@@ -7,13 +7,13 @@ import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { waitFor } from "../../support/wait.ts";
 import { ROOT, run, runWith } from "../../cli/replay/command_line.ts";
 import { DrawnBars } from "../../cli/terminal/drawn_bars.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
 
 const ADAPTER = `${ROOT}/tests/testing/fuzz/adapter.ts`;
 
-longTest("fuzz passes a correct program, and saves a log that replay confirms for a faulty one", async () => {
+releaseTest("fuzz passes a correct program, and saves a log that replay confirms for a faulty one", async () => {
   const log = `${tempDirectory()}/failure.log`;
   const fuzz = (bug: string) =>
     run("fuzz", "--json", "--seeds", "1..2", "--out", log, "--", Deno.execPath(), "run", ADAPTER, bug);
@@ -30,7 +30,7 @@ longTest("fuzz passes a correct program, and saves a log that replay confirms fo
   assertEquals(await Deno.readTextFile(`${log}.stderr`), "the user's own");
 });
 
-longTest("fuzz reports its progress on a redirected standard error, also within a run", async () => {
+releaseTest("fuzz reports its progress on a redirected standard error, also within a run", async () => {
   const fuzz = (msPerEvent: number) =>
     runWith({ drawing: new DrawnBars(msPerEvent) }, "fuzz", "--seeds", "1..2", "--", Deno.execPath(), "run", ADAPTER);
   const [short, long] = [await fuzz(1), await fuzz(1_000)];
@@ -38,14 +38,17 @@ longTest("fuzz reports its progress on a redirected standard error, also within 
   assertMatch(long.err, /^0 of 2 runs have passed\. The program has answered 30 events\..*1 of 2 runs have passed/s);
 });
 
-longTest("fuzz runs scripted schedules with three nodes if a program refuses four in place of an answer", async () => {
-  const program = [Deno.execPath(), "run", ADAPTER, "refuses four nodes"];
-  const { code, out } = await run("fuzz", "--seeds", "6000000001", "--", ...program);
-  assertMatch(out, /1 scripted schedule ran with 3 nodes, because a node failed/);
-  assertEquals(code, 0);
-});
+releaseTest(
+  "fuzz runs scripted schedules with three nodes if a program refuses four in place of an answer",
+  async () => {
+    const program = [Deno.execPath(), "run", ADAPTER, "refuses four nodes"];
+    const { code, out } = await run("fuzz", "--seeds", "6000000001", "--", ...program);
+    assertMatch(out, /1 scripted schedule ran with 3 nodes, because a node failed/);
+    assertEquals(code, 0);
+  },
+);
 
-longTest("fuzz reports that it shrinks, and does not promise to repeat a random program", async () => {
+releaseTest("fuzz reports that it shrinks, and does not promise to repeat a random program", async () => {
   const options = ["--seeds", "5000000004", "--out", `${tempDirectory()}/failure.log`, "--"];
   const program = [Deno.execPath(), "run", ADAPTER, "votes twice"];
   const { err, out } = await runWith({ drawing: new DrawnBars(100) }, "fuzz", ...options, ...program);
@@ -53,7 +56,7 @@ longTest("fuzz reports that it shrinks, and does not promise to repeat a random 
   assertMatch(out, /may not repeat.*\nTo try it again, use --seeds 5000000004\./s);
 });
 
-longTest("fuzz explains a program that hangs, exits, prints something else or is missing", async () => {
+releaseTest("fuzz explains a program that hangs, exits, prints something else or is missing", async () => {
   const options = ["--timeout-ms", "3000", "--out", `${tempDirectory()}/failure.log`, "--"];
   const adapter = [Deno.execPath(), "run", ADAPTER];
   for (
@@ -92,7 +95,7 @@ Deno.test("a program's 64-bit integers keep their digits", () => {
 });
 
 if (Deno.build.os === "linux") {
-  longTest("fuzz ends a hung program behind a launcher, and does not expand a huge list of seeds", async () => {
+  releaseTest("fuzz ends a hung program behind a launcher, and does not expand a huge list of seeds", async () => {
     const directory = tempDirectory();
     const launcher = ["sh", "-c", 'sleep 600 & echo $! > "$0/pid"; read line; echo {}; wait', directory];
     const options = ["--seeds", "1,3..100000000", "--timeout-ms", "2000", "--out", `${directory}/log`];

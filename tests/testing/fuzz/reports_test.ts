@@ -7,7 +7,7 @@ import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts
 import { MessageReader } from "../../../effects/testing/fuzz/messages.ts";
 import { endOf } from "../../../effects/testing/fuzz/program.ts";
 import { readable } from "../../../effects/testing/fuzz/readable.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { withCalls, withMessages, withTinyKvMessages } from "./paper_raft.ts";
 
 const lineOf = (body: object): string => JSON.stringify({ from: 1, to: 2, body });
@@ -75,7 +75,7 @@ function renaming(known: string, own: string, fix: (message: object) => void = (
 }
 
 for (const [known, own] of [["prevLog", "anchor"], ["success", "fine"]]) {
-  longTest(`the advice for "${own}" in place of "${known}" turns every rule on`, async () => {
+  releaseTest(`the advice for "${own}" in place of "${known}" turns every rule on`, async () => {
     const [gap] = (await fuzzSubject({ create: renaming(known, own) }, { seeds: [1] })).unchecked;
     assertNotMatch(gap, /\bline \d|Log requests/);
     const fix = new Function("message", /Object\.assign\(.*\);/.exec(gap)?.[0] ?? "") as (message: object) => void;
@@ -83,7 +83,7 @@ for (const [known, own] of [["prevLog", "anchor"], ["success", "fine"]]) {
   });
 }
 
-longTest("a loop that ends with a lost call is mentioned beside the missing progress", async () => {
+releaseTest("a loop that ends with a lost call is mentioned beside the missing progress", async () => {
   const create = (host: RaftHost): FuzzedNode => {
     const node = withCalls()({ ...host, clock: { ...host.clock, setInterval: (tick) => (loop(tick), 0) } });
     async function loop(tick: () => unknown): Promise<never> {
@@ -99,7 +99,7 @@ longTest("a loop that ends with a lost call is mentioned beside the missing prog
   assertMatch(message, /no-progress.*a lost call was not caught/s);
 });
 
-longTest("with electionsOnly, a Raft is not blamed for a log that its vote requests never mention", async () => {
+landingTest("with electionsOnly, a Raft is not blamed for a log that its vote requests never mention", async () => {
   const create = (host: RaftHost): FuzzedNode => {
     const send: RaftHost["send"] = (to, message) =>
       host.send(to, "candidateId" in Object(message) ? { ...message!, lastLogIndex: 0, lastLogTerm: 0 } : message);
@@ -108,7 +108,7 @@ longTest("with electionsOnly, a Raft is not blamed for a log that its vote reque
   assertEquals((await fuzzRaft(create, { seeds: 2, electionsOnly: true })).seeds, 2);
 });
 
-longTest("a report says that a leader has its own vote only if the log shows its campaign", async () => {
+releaseTest("a report says that a leader has its own vote only if the log shows its campaign", async () => {
   const reportOn = async (create: (host: RaftHost) => FuzzedNode, seed: number) =>
     (await assertRejects(() => fuzzRaft(create, { seeds: [seed] }), FuzzFailure)).message;
   assertMatch(

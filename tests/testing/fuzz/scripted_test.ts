@@ -12,7 +12,7 @@ import { SCRIPT_COUNT, SCRIPTED_SEEDS } from "../../../effects/testing/fuzz/dire
 import { fuzzRaft, fuzzSubject, planOf, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { isFullRun, times } from "../../support/times.ts";
 import { CORRECT_RAFTS } from "./correct_rafts.ts";
 import { withMessages } from "./paper_raft.ts";
@@ -36,7 +36,7 @@ Deno.test("a count adds scripted schedules once it includes a cluster of five, a
 });
 
 for (const { create, isPartlyChecked = false, name, options, size = 4 } of CORRECT_RAFTS) {
-  longTest(`fuzzRaft raises nothing for a correct Raft that ${name}`, async () => {
+  releaseTest(`fuzzRaft raises nothing for a correct Raft that ${name}`, async () => {
     for (const seeds of [scripted(times(5, 1) * SCRIPT_COUNT), isFullRun ? 20 : [1, 2, 3]]) {
       const summary = await fuzzSubject({ create }, { ...options, seeds });
       assertEquals(WARNINGS.get(summary), [], summary.coverage);
@@ -46,7 +46,7 @@ for (const { create, isPartlyChecked = false, name, options, size = 4 } of CORRE
   });
 }
 
-Deno.test("a warning has its proof, goes to the console and the coverage, and stays out of unchecked", async () => {
+landingTest("a warning has its proof, goes to the console and the coverage, and stays out of unchecked", async () => {
   const { warn } = console;
   const printed: unknown[] = [];
   console.warn = (text) => printed.push(text);
@@ -65,21 +65,21 @@ Deno.test("a warning has its proof, goes to the console and the coverage, and st
   }
 });
 
-Deno.test("scripted schedules keep a stated number of nodes, and try no other", async () => {
+landingTest("scripted schedules keep a stated number of nodes, and try no other", async () => {
   const sizes = new Set<number>();
   const create = (host: RaftHost): FuzzedNode => (sizes.add(host.peers.length + 1), withMessages()(host));
   await fuzzSubject({ create }, { seeds: scripted(1), nodes: 5 });
   assertEquals([...sizes], [5]);
 });
 
-longTest("a scripted schedule uses no fault that is omitted, and no command with electionsOnly", async () => {
+landingTest("a scripted schedule uses no fault that is omitted, and no command with electionsOnly", async () => {
   const options = { seeds: scripted(SCRIPT_COUNT), electionsOnly: true };
   const without = ["partitions", "duplicates", "delays", "restarts"] as const;
   const { coverage = "" } = await fuzzSubject({ create: withMessages() }, { ...options, without });
   assertMatch(coverage, /^Exercised: elections\. /);
 });
 
-longTest("a gap that only an added scripted schedule has stays out of unchecked", async () => {
+landingTest("a gap that only an added scripted schedule has stays out of unchecked", async () => {
   const create = (host: RaftHost): FuzzedNode => {
     if (host.peers.length !== 3) return withMessages()(host);
     const renamed = (message: unknown, from: string, to: string): unknown =>
@@ -98,7 +98,7 @@ longTest("a gap that only an added scripted schedule has stays out of unchecked"
   assertNotMatch(listed.coverage ?? "", /skipped/);
 });
 
-longTest("half of four nodes may commit unless that size was asked for, but may never elect", async () => {
+landingTest("half of four nodes may commit unless that size was asked for, but may never elect", async () => {
   const [safe, seeds] = [withMessages({ commitsWithHalf: true }), scripted(times(2 * SCRIPT_COUNT, 3))];
   assertEquals((await fuzzRaft(safe, { seeds })).unchecked, []);
   await assertRejects(() => fuzzRaft(safe, { seeds, nodes: 4 }), Error, "commit-without-majority");

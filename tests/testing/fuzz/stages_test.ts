@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertRejects, fail } from "@std/assert";
 import type { CompactingNode, FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { withSimulatedDate } from "../../../effects/testing/sim/simulated_host/simulated_date.ts";
 import { FuzzFailure, fuzzRaft } from "../../../effects/testing/sim/mod.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { type Habits, withCalls, withMessages } from "./paper_raft.ts";
 
@@ -17,7 +17,7 @@ function withoutReplication(habits: Habits = {}): Create {
   return (host) => ({ ...withCalls({ ...habits, timeoutMs: 2_000 })(host), propose() {} });
 }
 
-longTest("a Raft without replication gets the safety rules, and passes only with electionsOnly", async () => {
+releaseTest("a Raft without replication gets the safety rules, and passes only with electionsOnly", async () => {
   assertEquals((await failureOf(fuzzRaft(withoutReplication({ bug: "votes twice" })))).rule, "two-votes");
   assertMatch((await failureOf(fuzzRaft(withoutReplication(), { seeds: 2 }))).message, /no-progress.*electionsOnly/s);
   const { coverage = "", unchecked } = await fuzzRaft(withoutReplication(), { seeds: 6, electionsOnly: true });
@@ -28,7 +28,7 @@ longTest("a Raft without replication gets the safety rules, and passes only with
 });
 
 for (const create of [withCalls, withMessages]) {
-  longTest(`a correct Raft passes with snapshots (${create.name})`, async () => {
+  releaseTest(`a correct Raft passes with snapshots (${create.name})`, async () => {
     const { coverage = "", unchecked } = await fuzzRaft(create(), { seeds: times(40, 6), exerciseSnapshots: true });
     assertEquals(unchecked, []);
     assertMatch(coverage, /snapshots \([1-9]\d* installed\)\. Not exercised: membership changes, reads\./);
@@ -53,13 +53,13 @@ const STALE_INPUTS = {
 };
 
 for (const [field, cause] of Object.entries(STALE_INPUTS)) {
-  longTest(`an exception on a compacted ${field} is explained`, async () => {
+  releaseTest(`an exception on a compacted ${field} is explained`, async () => {
     const create = onCompactedIndex(field, () => fail("out of range"));
     assertMatch((await failureOf(fuzzRaft(create, { exerciseSnapshots: true }))).message, cause);
   });
 }
 
-longTest("a wrong count is not blamed on snapshots, although its schedule passes without compaction", async () => {
+releaseTest("a wrong count is not blamed on snapshots, although its schedule passes without compaction", async () => {
   const create: Create = (host) => {
     const habits: { bug?: "commits with a minority" } = {};
     const node = withCalls(habits)(host);
@@ -73,7 +73,7 @@ longTest("a wrong count is not blamed on snapshots, although its schedule passes
   assertEquals([rule, message.includes("code for snapshots")], ["commit-without-majority", false]);
 });
 
-longTest("a failure that does not repeat is not blamed on compaction", async () => {
+releaseTest("a failure that does not repeat is not blamed on compaction", async () => {
   let count = 0;
   const create = onCompactedIndex("lastIncludedIndex", () => count++ === 0 && fail("only once"));
   const { message } = await failureOf(fuzzRaft(create, { exerciseSnapshots: true }));
@@ -81,12 +81,12 @@ longTest("a failure that does not repeat is not blamed on compaction", async () 
   assertMatch(message, /could not be shrunk/);
 });
 
-longTest("nodes that lose their peers in a restart are pointed at the restart", async () => {
+landingTest("nodes that lose their peers in a restart are pointed at the restart", async () => {
   const create: Create = (host) => withCalls()({ ...host, peers: host.store.get("state") ? [] : host.peers });
   assertMatch((await failureOf(fuzzRaft(create))).message, /do not campaign.*A restart does not restore the peers/s);
 });
 
-longTest("with electionsOnly, a heartbeat that is not recognized is explained", async () => {
+landingTest("with electionsOnly, a heartbeat that is not recognized is explained", async () => {
   const create = ({ clock, id, send }: RaftHost): FuzzedNode => {
     if (id === 1) clock.setInterval(() => send(2, { type: "AppendEntries", term: 1, chief: 1 }), 10_000);
     return { receive() {}, propose() {} };
@@ -94,7 +94,7 @@ longTest("with electionsOnly, a heartbeat that is not recognized is explained", 
   assertMatch((await failureOf(fuzzRaft(create, { electionsOnly: true }))).message, /heartbeats are not recognized/);
 });
 
-longTest("a Raft that compacts on its own is neither asked to, nor blamed for the gaps", async () => {
+landingTest("a Raft that compacts on its own is neither asked to, nor blamed for the gaps", async () => {
   let restores = 0;
   const create: Create = (host) => {
     const apply = (index: number, command: unknown): void => {
@@ -108,7 +108,7 @@ longTest("a Raft that compacts on its own is neither asked to, nor blamed for th
   assertEquals([(await fuzzRaft(create, { seeds: times(40, 6) })).unchecked, restores > 0], [[], true]);
 });
 
-longTest("a response that leaves in a later step is not paired with the request of that step", async () => {
+releaseTest("a response that leaves in a later step is not paired with the request of that step", async () => {
   const queued = (habits: Habits): Create => (host) => {
     const outbox: (() => void)[] = [];
     const node = withMessages(habits)({ ...host, send: (to, message) => outbox.push(() => host.send(to, message)) });
@@ -120,7 +120,7 @@ longTest("a response that leaves in a later step is not paired with the request 
   assertEquals([rule, log.includes("inReplyTo")], ["two-votes", false]);
 });
 
-longTest("a Raft that delays only its votes is checked in full", async () => {
+landingTest("a Raft that delays only its votes is checked in full", async () => {
   const create: Create = (host) => {
     const send: RaftHost["send"] = (to, message) =>
       Object(message).voteGranted ? host.clock.setTimeout(() => host.send(to, message), 2) : host.send(to, message);
@@ -129,7 +129,7 @@ longTest("a Raft that delays only its votes is checked in full", async () => {
   assertEquals((await fuzzRaft(create, { seeds: 2 })).unchecked, []);
 });
 
-longTest("a leader that retries without end is not told that it does not retry", async () => {
+releaseTest("a leader that retries without end is not told that it does not retry", async () => {
   const { message } = await failureOf(fuzzRaft(withCalls({ bug: "never goes back" })));
   assertMatch(message, /cause of no progress: Possibly this: The leader does not lower nextIndex far enough/);
 });

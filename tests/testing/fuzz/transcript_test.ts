@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { isFullRun, times } from "../../support/times.ts";
 import { type Habits, withMessages } from "./paper_raft.ts";
 
@@ -35,7 +35,7 @@ function forwarding(receipt: object, delayMs: number, habits: Habits = {}): Crea
 const RECEIPTS = [[{ type: "ForwardResponse" }, 0], [{ type: "ClientReply" }, 20], [{}, 0]] as const;
 
 for (const [receipt, delayMs] of RECEIPTS) {
-  longTest(
+  landingTest(
     `answering a forwarded command with ${JSON.stringify(receipt)} after ${delayMs} ms hides no rule`,
     async () => {
       const { unchecked } = await fuzzSubject({ create: forwarding(receipt, delayMs) }, { seeds: times(20, 2) });
@@ -46,14 +46,14 @@ for (const [receipt, delayMs] of RECEIPTS) {
 
 // Shrinking this failure takes seconds.
 if (isFullRun) {
-  longTest("a bug that needs the whole check is found beside forwarded commands", async () => {
+  releaseTest("a bug that needs the whole check is found beside forwarded commands", async () => {
     const create = forwarding({ type: "ForwardResponse" }, 0, { bug: "counts stale acknowledgements" });
     const run = fuzzRaft(create, { seeds: Array.from({ length: 16 }, (_, i) => 12 * (i + 1)) });
     assertEquals((await assertRejects(() => run, FuzzFailure)).rule, "commit-without-majority");
   });
 }
 
-longTest("a response that no request waits for is not taken for a queue", async () => {
+landingTest("a response that no request waits for is not taken for a queue", async () => {
   const create: Create = (host) => {
     // A response on a link that has never carried an append rightly suggests that the appends are not recognized.
     let leader = 0;
@@ -70,12 +70,15 @@ longTest("a response that no request waits for is not taken for a queue", async 
   assertEquals((await fuzzSubject({ create }, { seeds: times(20, 2) })).unchecked, []);
 });
 
-longTest("an acknowledgement with a field such as newCommands is not taken for the answer to a command", async () => {
-  const create: Create = (host) =>
-    withMessages({})({
-      ...host,
-      send: (to, message) =>
-        host.send(to, Object.hasOwn(Object(message), "success") ? { ...Object(message), newCommands: 1 } : message),
-    });
-  assertEquals((await fuzzSubject({ create }, { seeds: 2 })).unchecked, []);
-});
+landingTest(
+  "an acknowledgement with a field such as newCommands is not taken for the answer to a command",
+  async () => {
+    const create: Create = (host) =>
+      withMessages({})({
+        ...host,
+        send: (to, message) =>
+          host.send(to, Object.hasOwn(Object(message), "success") ? { ...Object(message), newCommands: 1 } : message),
+      });
+    assertEquals((await fuzzSubject({ create }, { seeds: 2 })).unchecked, []);
+  },
+);

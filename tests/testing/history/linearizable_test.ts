@@ -12,7 +12,7 @@ import {
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { ALL, below, generate, type Shape } from "./generate.ts";
 import { canBeOrdered } from "./oracle.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 type Times = readonly [call: number, end: number | null];
@@ -212,7 +212,7 @@ Deno.test("accepts linearizable histories with unknown outcomes", () => {
   }
 });
 
-longTest("one stale read among thousands of operations yields a short counterexample", () => {
+releaseTest("one stale read among thousands of operations yields a short counterexample", () => {
   const shape = { clients: 8, operations: 4_000, keys: 2, names: ALL, unknown: 0.02 };
   for (let seed = 1; seed <= times(5); seed++) {
     const { history, stale } = withStaleRead(generate(shape, seededRandom(seed)));
@@ -290,14 +290,14 @@ Deno.test("the verdict does not depend on the order of the input", () => {
   assertEquals(checkLinearizable(history.toReversed()).type, "Linearizable");
 });
 
-longTest("a hundred thousand operations of sixteen clients on fifty keys need few steps", () => {
+releaseTest("a hundred thousand operations of sixteen clients on fifty keys need few steps", () => {
   const shape = { clients: 16, operations: 100_000, keys: 50, names: ALL, unknown: 0.01 };
   const verdict = checkLinearizable(generate(shape, seededRandom(1)));
   assertEquals(verdict.type, "Linearizable");
   assertLess(verdict.steps, 1_000_000);
 });
 
-longTest("checks a key with sixteen concurrent clients", () => {
+releaseTest("checks a key with sixteen concurrent clients", () => {
   const shape = { clients: 16, operations: 5_000, keys: 1, names: ALL, unknown: 0.005 };
   const verdict = checkLinearizable(generate(shape, seededRandom(3)));
   assertEquals(verdict.type, "Linearizable");

@@ -10,7 +10,7 @@ import type { Cause, Finding } from "../../../effects/runtime/findings/finding.t
 import { checkScreen } from "../../../effects/testing/incidents/check_report.ts";
 import type { ExpectedFinding } from "../../../effects/testing/incidents/expected_finding.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
 
@@ -146,7 +146,7 @@ async function run(
   return { code, lines: output.lines, text: output.lines.join("\n") };
 }
 
-longTest("explain names a pause and a slow disk of real processes", async () => {
+releaseTest("explain names a pause and a slow disk of real processes", async () => {
   const output = new CapturedOutput();
   // With this seed, neither takes long.
   const code = await incidentsCommand.run({ only: "pause-leader,slow-disk-follower", seed: "33" }, output);

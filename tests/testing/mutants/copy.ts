@@ -1,4 +1,5 @@
 // A temporary copy of the source tree that can be patched.
+import { type ProcessResult, runDeno, type RunOptions } from "../../support/process.ts";
 import type { Patch } from "./mutant.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
@@ -44,6 +45,11 @@ export class SourceCopy {
     } finally {
       for (const [file, text] of before) Deno.writeTextFileSync(this.at(file), text);
     }
+  }
+
+  /** Runs a command of Deno in the copy. The lock file lets it download the same packages as the original. */
+  deno(command: string, args: readonly string[], options: RunOptions = {}): Promise<ProcessResult> {
+    return runDeno([command, "--lock", "--frozen", ...args], { ...options, cwd: this.folder });
   }
 
   remove(): void {

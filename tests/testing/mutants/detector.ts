@@ -32,8 +32,6 @@ export interface Simulation {
   readonly twice?: boolean;
   /** The maximum number of seeds, starting at 1. */
   readonly limit: number;
-  /** The seed that runs before the others, if it is within the limit. */
-  readonly likelySeed?: number;
   /** The only seeds to run, in place of `limit`. */
   readonly seeds?: readonly number[];
 }

@@ -21,10 +21,29 @@ export interface Mutant extends Patch {
   /** Harmless patches needed to expose the bug. The control run has them too. */
   readonly preconditions?: readonly Patch[];
   readonly detector: Detector;
-  /** A seed of the simulator that has caught the mutant. It is tried first, which only saves time. */
-  readonly likelySeed?: number;
+  /**
+   * The seed with which the simulator catches the bug, or the number of states within which the model checker does. A
+   * detector that names a test needs none. If this is missing or outdated, the mutant's test prints the value to enter.
+   */
+  readonly caughtAt?: number;
   /** Name prefixes of the checks that may catch the bug. */
   readonly expected: readonly string[];
+  /** Why the check that catches the bug costs too much for the landing tier. */
+  readonly releaseOnly?: string;
+}
+
+/** The detector, restricted to what the mutants have recorded. They must all have the same detector. */
+export function recordedDetector(mutants: readonly Mutant[]): Detector {
+  const [{ detector }] = mutants;
+  const counts = mutants.map(({ caughtAt = 1 }) => caughtAt);
+  switch (detector.by) {
+    case "simulator":
+      return { ...detector, seeds: [...new Set(counts)] };
+    case "model checker":
+      return { ...detector, limit: Math.max(...counts) };
+    case "tests":
+      return detector;
+  }
 }
 
 /** All patches of a mutant. */

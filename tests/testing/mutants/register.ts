@@ -1,73 +1,94 @@
-// Registers one test per mutant, and control tests without mutants.
-import { assert, assertEquals } from "@std/assert";
+// Registers the tests of the mutants. A mutant's test applies the bug, and verifies that the recorded check catches it. A
+// control runs the recorded checks on the unmodified source, so it fails if somebody really introduces one of the bugs.
+import { assert, assertEquals, fail } from "@std/assert";
+import { isInSelectedArea } from "../../support/areas.ts";
 import { isGranted, testsThatNeed } from "../../support/permissions.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { isFullRun } from "../../support/times.ts";
 import { SourceCopy } from "./copy.ts";
 import type { Found } from "./detector.ts";
-import { detectMutant, runControl } from "./detector_processes.ts";
-import type { Mutant } from "./mutant.ts";
+import { runInCopy, type Trial } from "./detector_processes.ts";
+import { type Mutant, patchesOf, recordedDetector } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
-import { isFullRun } from "../../support/times.ts";
+import { runDetector } from "./run_detector.ts";
 
 /** The mutants named in `RAFTFOLD_MUTANTS`, or undefined if it names none. */
 const NAMED: readonly string[] | undefined = isGranted("env")
   ? Deno.env.get("RAFTFOLD_MUTANTS")?.split(",")
   : undefined;
 
-/** A mutant that this many seeds catch needs no `likelySeed`. */
-const FEW_SEEDS = 3;
-
-/** Each group has a test file, so that the groups run in parallel. A simulated deployment takes several seconds. */
+/** Each group has its own test files, so that the groups run in parallel. A simulated deployment takes several seconds. */
 type Group = Mutant["area"] | "deployments";
 
 function groupOf({ area, detector }: Mutant): Group {
   return detector.by === "simulator" && detector.deployments === true ? "deployments" : area;
 }
 
+function selectedMutants(group: Group): readonly Mutant[] {
+  return MUTANTS.filter((mutant) =>
+    groupOf(mutant) === group && isInSelectedArea(mutant.file) && (NAMED?.includes(mutant.name) ?? true)
+  );
+}
+
 /** Tests the mutants named in `RAFTFOLD_MUTANTS`, or all of them with `RAFTFOLD_LONG=1`. */
-export function registerTests(group: Group): void {
+export function registerMutants(group: Group): void {
   const test = isFullRun || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
-  const mutants = MUTANTS.filter((mutant) => groupOf(mutant) === group && (NAMED?.includes(mutant.name) ?? true));
-  if (mutants.length === 0) return;
-  // For each detector, the seed or the number of states with which it caught each mutant.
-  const caughtAt = new Map<string, readonly number[]>();
-  let copy: SourceCopy | null = null;
-  for (const mutant of mutants) {
-    test(`the mutant ${mutant.name} is caught`, async () => {
-      copy ??= SourceCopy.make();
-      const found = await detectMutant(mutant, copy);
-      assert(found.check !== null, `${mutant.name} was not caught: ${mutant.description}`);
-      assert(
-        isExpected(mutant, found),
-        `${mutant.name} was caught by another check. ${found.check}: ${found.sentence}`,
-      );
-      if (mutant.detector.by === "simulator" && found.count > FEW_SEEDS && found.count !== mutant.likelySeed) {
-        console.log(`To save time, give ${mutant.name} the field likelySeed: ${found.count}`);
-      }
-      caughtAt.set(detectorOf(mutant), [...caughtAt.get(detectorOf(mutant)) ?? [], found.count]);
-    });
+  let copy: SourceCopy | undefined;
+  Deno.test.afterAll(() => copy?.remove());
+  for (const mutant of selectedMutants(group)) {
+    test(`the mutant ${mutant.name} is caught`, () => verifyRecord(mutant, copy ??= SourceCopy.make()));
   }
-  // One test for each detector, because together they can exceed the time limit of a test.
-  const controls = [...new Map(mutants.map((mutant) => [detectorOf(mutant), mutant])).values()];
-  for (const mutant of controls) {
-    test(`the detector of ${mutant.name} passes on the unmodified source`, async () => {
-      copy ??= SourceCopy.make();
-      try {
-        const counts = caughtAt.get(detectorOf(mutant));
-        if (counts === undefined) return; // its mutants were filtered out, or have failed their own tests
-        const { check, sentence } = await runControl(mutant, counts, copy);
-        assertEquals(check, null, `${check}: ${sentence}`);
-      } finally {
-        if (mutant === controls.at(-1)) copy.remove();
-      }
+}
+
+async function verifyRecord(mutant: Mutant, copy: SourceCopy): Promise<void> {
+  const { caughtAt, description, detector, name } = mutant;
+  const trial = { patches: patchesOf(mutant), tier: tierOf(mutant) };
+  if (detector.by === "tests" || caughtAt !== undefined) {
+    const found = await runInCopy(copy, { ...trial, detector: recordedDetector([mutant]) });
+    if (found.check !== null) return assertExpected(mutant, found);
+    assert(detector.by !== "tests", `${name} was not caught in the ${trial.tier} tier: ${description}`);
+  }
+  const found = await runInCopy(copy, { ...trial, detector });
+  assert(found.check !== null, `${name} was not caught: ${description}`);
+  assertExpected(mutant, found);
+  // The margin lets the record survive small changes of the state space.
+  const count = detector.by === "simulator" ? found.count : Math.ceil(found.count * 1.05);
+  fail(`The record of ${name} is outdated. Give it the field caughtAt: ${count}`);
+}
+
+function assertExpected({ expected, name }: Mutant, { check, sentence }: Found): void {
+  const isExpected = expected.some((prefix) => check?.startsWith(prefix));
+  assert(isExpected, `${name} was caught by another check. ${check}: ${sentence}`);
+}
+
+/** Registers one control for each detector and tier. */
+export function registerControls(group: Group): void {
+  const byControl = Map.groupBy(
+    selectedMutants(group),
+    (mutant) => JSON.stringify([mutant.detector, mutant.preconditions, tierOf(mutant)]),
+  );
+  for (const mutants of byControl.values()) {
+    const last = mutants[mutants.length - 1];
+    const detector = recordedDetector(mutants);
+    // A test that a detector names runs in its own tier anyway. Its control shows that it also passes in a copy.
+    const test = tierOf(last) === "release" || detector.by === "tests" ? releaseTest : landingTest;
+    test(`the detector of ${last.name} passes on the unmodified source`, async () => {
+      const { check, sentence } = await runControl({ detector, patches: last.preconditions ?? [], tier: tierOf(last) });
+      assertEquals(check, null, `${check}: ${sentence}`);
     });
   }
 }
 
-function detectorOf({ detector, preconditions }: Mutant): string {
-  return JSON.stringify([detector, preconditions]);
+async function runControl(trial: Trial): Promise<Found> {
+  if (trial.detector.by !== "tests" && trial.patches.length === 0) return await runDetector(trial.detector);
+  const copy = SourceCopy.make();
+  try {
+    return await runInCopy(copy, trial);
+  } finally {
+    copy.remove();
+  }
 }
 
-/** Whether the violated check is one of the mutant's expected checks. */
-export function isExpected({ expected }: Mutant, { check }: Found): boolean {
-  return check !== null && expected.some((name) => check.startsWith(name));
+function tierOf({ releaseOnly }: Mutant): Trial["tier"] {
+  return releaseOnly === undefined ? "landing" : "release";
 }

@@ -12,11 +12,6 @@ import type { Found, Simulation } from "./detector.ts";
 
 const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () => Promise.resolve() };
 
-function seedsOf({ likelySeed, limit }: Simulation): readonly number[] {
-  const seeds = Array.from({ length: limit }, (_, i) => i + 1);
-  return [...seeds.filter((seed) => seed === likelySeed), ...seeds.filter((seed) => seed !== likelySeed)];
-}
-
 /** Runs seeds until a check fails. */
 export async function runDetector(simulation: Simulation): Promise<Found> {
   const { compaction, durable, events, faults, idle, limit, plan, profile, scenario, scripts, twice } = simulation;
@@ -27,7 +22,7 @@ export async function runDetector(simulation: Simulation): Promise<Found> {
       : scripts
       ? (await redisSubject.run(plan)).outcome
       : await runPlan(kvApp({ durable }), plan, { workload });
-  for (const seed of simulation.seeds ?? seedsOf(simulation)) {
+  for (const seed of simulation.seeds ?? Array.from({ length: limit }, (_, i) => i + 1)) {
     const drawn = makePlan(seed, {
       ...plan,
       faults: { ...PROFILES[profile], ...faults },

@@ -1,11 +1,10 @@
 // Adding a peer message takes edits in seven files, and the compiler points to each. This test makes them in a copy of
 // the source and doubles as a recipe.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { SourceCopy } from "../mutants/copy.ts";
 import type { Patch } from "../mutants/mutant.ts";
 import type { Outcome } from "./program.ts";
-import { runDeno } from "../../support/process.ts";
 
 const PROGRAM = "tests/testing/new_message/program.ts";
 
@@ -67,14 +66,14 @@ const MESSAGE = {
   entries: [{ type: "normal", data: "AQI=", size: 4 }],
 };
 
-longTest("a message that is added in seven files is encoded, recorded, replayed and explained", async () => {
+releaseTest("a message that is added in seven files is encoded, recorded, replayed and explained", async () => {
   assertEquals(new Set([...DECLARED, ...HANDLED].map(({ file }) => file)).size, 7);
   const copy = SourceCopy.make();
   try {
     await copy.whilePatched([...DECLARED, ...HANDLED], async () => {
       assertEquals(await wrongFiles(copy, "mod.ts", "effects/cli.ts", PROGRAM), []);
       const { bytes, decoded, line, replayed, story }: Outcome = JSON.parse(
-        await deno(copy, "run", "-A", "--no-check", copy.at(PROGRAM), JSON.stringify(MESSAGE)),
+        await outputOf(copy, "run", "-A", "--no-check", copy.at(PROGRAM), JSON.stringify(MESSAGE)),
       );
       assertEquals(bytes, "10010207030105060100020102");
       assertEquals(decoded, MESSAGE);
@@ -94,13 +93,13 @@ longTest("a message that is added in seven files is encoded, recorded, replayed 
 
 /** The files with type errors among `files` and their imports. */
 async function wrongFiles(copy: SourceCopy, ...files: readonly string[]): Promise<readonly string[]> {
-  const found = await deno(copy, "check", "--quiet", ...files.map((file) => copy.at(file)));
+  const found = await outputOf(copy, "check", "--quiet", ...files.map((file) => copy.at(file)));
   const places = found.matchAll(/at file:\S+?\/((?:core|effects|tests)\/\S+?):\d/g);
   return [...new Set([...places].map(([, file]) => file))].sort();
 }
 
 /** Runs a Deno command in the copy and returns its output. */
-async function deno(copy: SourceCopy, command: string, ...args: readonly string[]): Promise<string> {
-  const { stdout, stderr } = await runDeno([command, "--lock", "--frozen", ...args], { cwd: copy.folder });
+async function outputOf(copy: SourceCopy, command: string, ...args: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await copy.deno(command, args);
   return stdout + stderr;
 }

@@ -11,7 +11,7 @@ import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { left, right, some } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { fakeCluster } from "./fake.ts";
 import { spawnProcess } from "../../support/process.ts";
@@ -21,7 +21,7 @@ import { waitFor } from "../../support/wait.ts";
 const test = testsThatNeed("read", "write", "run", "net", "env");
 const LONG = 60_000;
 
-longTest("a cluster starts, reports its leader and closes", () =>
+landingTest("a cluster starts, reports its leader and closes", () =>
   withCluster({}, async (cluster) => {
     assertEquals(cluster.running(), []);
     assertEquals(await cluster.leader({ timeoutMs: 0 }), O.none);
@@ -35,7 +35,7 @@ longTest("a cluster starts, reports its leader and closes", () =>
     assertEquals(again, ready, "a node that runs is not started twice");
   }));
 
-longTest(
+landingTest(
   "when the leader is killed, another node takes over, and the killed node restarts with its data",
   () =>
     withCluster({}, async (cluster, folder) => {
@@ -54,7 +54,7 @@ longTest(
     }),
 );
 
-longTest("a paused process answers after it resumes", () =>
+landingTest("a paused process answers after it resumes", () =>
   withCluster({ nodes: 1 }, async (cluster) => {
     await cluster.startAll();
     await cluster.leader({ timeoutMs: LONG });
@@ -67,7 +67,7 @@ longTest("a paused process answers after it resumes", () =>
     assertEquals(cluster.paused(), []);
   }));
 
-longTest(
+landingTest(
   "stop ends a process gracefully, even a paused one",
   () =>
     withCluster({ nodes: 2 }, async (cluster, folder) => {
@@ -81,7 +81,7 @@ longTest(
     }),
 );
 
-longTest("signals to a process that has ended do nothing", () =>
+landingTest("signals to a process that has ended do nothing", () =>
   withCluster({ nodes: 1 }, async (cluster) => {
     await cluster.startAll();
     const process = some(cluster.process(1));
@@ -93,7 +93,7 @@ longTest("signals to a process that has ended do nothing", () =>
     cluster.resume(1);
   }));
 
-longTest(
+landingTest(
   "a startup failure names the log file",
   () =>
     withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
@@ -106,7 +106,7 @@ longTest(
     }),
 );
 
-longTest("output that only resembles the ready line is ignored", () =>
+landingTest("output that only resembles the ready line is ignored", () =>
   inFolder(async (folder) => {
     const says = (text: string) => [Deno.execPath(), "eval", `console.log(${JSON.stringify(text)})`];
     for (const text of ['{"ready":false}', "{ready", '{"ready":1}']) {
@@ -115,7 +115,7 @@ longTest("output that only resembles the ready line is ignored", () =>
     }
   }));
 
-longTest("nodes exit when their parent is killed", async () => {
+landingTest("nodes exit when their parent is killed", async () => {
   const program = fileURLToPath(new URL("./abandon_node.ts", import.meta.url));
   const args = ["run", "--allow-all", "--no-check", decodeURIComponent(program)];
   const parent = spawnProcess(Deno.execPath(), args, { stdout: "piped" });
@@ -142,7 +142,7 @@ test("an unknown node ID is an error", () =>
     return Promise.resolve();
   }));
 
-longTest(
+landingTest(
   "nodes of a proxied cluster advertise their proxy addresses",
   () =>
     withCluster({ nodes: 3, proxied: true }, async (cluster, folder) => {

@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";
 import { bundle } from "../../../effects/replay/viewer/bundle.ts";
 import { selfCommand, selfCommandFor } from "../../../effects/testing/processes/self_command.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runDeno } from "../../support/process.ts";
@@ -34,7 +34,7 @@ testsThatNeed("read")("child processes of a task use the clone's lock file", () 
   assertArrayIncludes(selfCommand(), [`--lock=${lock}`, "--frozen"]);
 });
 
-longTest("a bundle of the CLI runs bench --bundled and simulate without any other file", async () => {
+releaseTest("a bundle of the CLI runs bench --bundled and simulate without any other file", async () => {
   const cwd = tempDirectory();
   const run = async (...args: string[]) => {
     const { stdout } = await runDeno(["run", "-A", "raft.js", ...args], { cwd });

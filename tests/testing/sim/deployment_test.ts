@@ -4,9 +4,9 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { subject } from "../../../effects/testing/sim/deployment/run_deployment.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
-longTest("every style of deployment survives a lying resolver, and a seed repeats its run", async () => {
+releaseTest("every style of deployment survives a lying resolver, and a seed repeats its run", async () => {
   const run = async (seed: number) => (await subject.run(makePlan(seed, { faults: CALM }))).outcome;
   const hashes: string[] = [];
   // Any five consecutive seeds cover the five styles.
@@ -19,7 +19,7 @@ longTest("every style of deployment survives a lying resolver, and a seed repeat
   assertEquals(hashes.at(-1), hashes[0]);
 });
 
-longTest("the deployments of seeds that once found bugs pass", async () => {
+releaseTest("the deployments of seeds that once found bugs pass", async () => {
   for (const seed of [38, 65, 108, 901]) {
     assertEquals((await subject.run(makePlan(seed, { faults: CALM }))).outcome.failure, null, `seed ${seed}`);
   }

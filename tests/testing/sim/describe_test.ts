@@ -20,6 +20,7 @@ import { countSeeds, describeSeeds, seedRanges, seedsIn } from "../../../effects
 import { simulate, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
 import { describePlan, tellFailure } from "../../../effects/testing/sim/observe/describe.ts";
 import { counter } from "../../examples/counter.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const PLAN: Plan = {
   seed: 17,
@@ -112,7 +113,7 @@ Deno.test("a report shows the end of the trace, and the shrunk failure only if i
   assertEquals(told.at(-1), 'How it fails: At 0.1 s "Log Matching" was violated: they still differ.');
 });
 
-Deno.test("a non-reproducible run is reported without a repeat command or schedule", async () => {
+landingTest("a non-reproducible run is reported without a repeat command or schedule", async () => {
   let drawn = 0; // as from Math.random
   const app = { machine: () => ({ ...counter(), query: () => drawn++ }), command: () => 1, query: () => null };
   const { message } = await assertRejects(() => simulate(app, { seeds: [1], seconds: 5 }), SimulationFailure);

@@ -11,7 +11,7 @@ import {
   runPlan,
   simulate,
 } from "../../../effects/testing/sim/mod.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { counterApp } from "./setup.ts";
 
 const ALONE = { faults: CALM, seconds: 2, nodes: 3, clients: 1, electionMs: 1_000, lasting: true };
@@ -38,7 +38,7 @@ Deno.test("every scenario can be described", () => {
   assertEquals(SCENARIOS.flatMap(describeScenario).filter((line) => /undefined|NaN/.test(line)), []);
 });
 
-longTest("a user's state machine passes the lasting phase, and a seed repeats its run", async () => {
+releaseTest("a user's state machine passes the lasting phase, and a seed repeats its run", async () => {
   const { requests, simulatedMs } = await simulate(counterApp, { ...ALONE, seeds: 3 });
   assertGreater(requests.answered, 100);
   assertGreater(simulatedMs, 3 * 16_000);
@@ -46,13 +46,13 @@ longTest("a user's state machine passes the lasting phase, and a seed repeats it
   assertEquals((await runPlan(counterApp, plan)).hash, (await runPlan(counterApp, plan)).hash);
 });
 
-longTest("a leader stays although its clock ends leases, if its followers' clocks step too", async () => {
+releaseTest("a leader stays although its clock ends leases, if its followers' clocks step too", async () => {
   for (const seed of [41, 46]) {
     assertEquals((await runPlan(kvApp(), makePlan(seed, { faults: CALM, seconds: 2, lasting: true }))).failure, null);
   }
 });
 
-longTest("a state machine that is too slow to serve fails only in the lasting phase", async () => {
+landingTest("a state machine that is too slow to serve fails only in the lasting phase", async () => {
   const slow: App<number, number, null, number> = {
     ...counterApp,
     machine(context) {
@@ -75,7 +75,7 @@ longTest("a state machine that is too slow to serve fails only in the lasting ph
   assertEquals((await runPlan(slow, makePlan(1, { ...ALONE, seconds: 20, lasting: false }))).failure, null);
 });
 
-longTest("a new member with a durable state machine catches up after a slow load", async () => {
+releaseTest("a new member with a durable state machine catches up after a slow load", async () => {
   const scenario: Scenario = {
     ...{ faults: [{ type: "cut", direction: "out", peers: 1 }], hitsLeader: true, laggingMs: 0, clients: "steady" },
     largeBytes: 0,
@@ -85,7 +85,7 @@ longTest("a new member with a durable state machine catches up after a slow load
   assertEquals((await runPlan(kvApp({ durable: true }), plan)).failure?.sentence, undefined);
 });
 
-longTest("a leader in a crash loop does not win its place back", async () => {
+releaseTest("a leader in a crash loop does not win its place back", async () => {
   const scenario: Scenario = {
     faults: [{ type: "flapping", outage: { type: "down" }, downMs: 319, upMs: 706 }],
     ...{ hitsLeader: true, laggingMs: 344, clients: "steady", largeBytes: 0, operation: { type: "none" } },
@@ -94,7 +94,7 @@ longTest("a leader in a crash loop does not win its place back", async () => {
   assertEquals([failure?.sentence, tally.elections], [undefined, 2]);
 });
 
-longTest("a member whose outgoing links are narrow does not move leadership between healthy nodes", async () => {
+releaseTest("a member whose outgoing links are narrow does not move leadership between healthy nodes", async () => {
   const scenario: Scenario = {
     faults: [{ type: "bandwidth", bytesPerMs: 2.18, direction: "out" }],
     ...{ hitsLeader: true, laggingMs: 0, clients: "steady", largeBytes: 210_164, operation: { type: "none" } },
@@ -104,7 +104,7 @@ longTest("a member whose outgoing links are narrow does not move leadership betw
   assertEquals([failure?.sentence, tally.elections], [undefined, 2]);
 });
 
-longTest("a leader that pauses again and again is replaced", async () => {
+releaseTest("a leader that pauses again and again is replaced", async () => {
   const scenario: Scenario = {
     faults: [{ type: "flapping", outage: { type: "paused" }, downMs: 662, upMs: 136 }],
     ...{ hitsLeader: true, laggingMs: 0, clients: "steady", largeBytes: 0, operation: { type: "none" } },
@@ -114,7 +114,7 @@ longTest("a leader that pauses again and again is replaced", async () => {
   assertEquals([failure?.sentence, tally.elections], [undefined, 2]);
 });
 
-longTest("a member that is loading its snapshot does not become the voter that a quorum needs", async () => {
+releaseTest("a member that is loading its snapshot does not become the voter that a quorum needs", async () => {
   for (const [seed, direction, hitsLeader] of [[682, "out", true], [861, "in", false]] as const) {
     const scenario: Scenario = {
       ...{ faults: [{ type: "cut", direction }], hitsLeader, laggingMs: 0, clients: "steady", largeBytes: 0 },
@@ -125,7 +125,7 @@ longTest("a member that is loading its snapshot does not become the voter that a
   }
 });
 
-longTest("a leader whose snapshots are too slow for a new member transfers leadership", async () => {
+releaseTest("a leader whose snapshots are too slow for a new member transfers leadership", async () => {
   const scenario: Scenario = {
     ...{ faults: [{ type: "slowSnapshots", ms: 40_000 }], hitsLeader: true, laggingMs: 0, clients: "steady" },
     largeBytes: 0,
@@ -136,7 +136,7 @@ longTest("a leader whose snapshots are too slow for a new member transfers leade
   assertEquals([failure?.sentence, tally.elections], [undefined, 2]);
 });
 
-longTest("the followers of a leader with narrow or lossy links act together, and in time", async () => {
+releaseTest("the followers of a leader with narrow or lossy links act together, and in time", async () => {
   const faults = {
     1476: { type: "bandwidth", bytesPerMs: 0.8177435068309351, direction: "out" },
     1585: { type: "loss", probability: 0.55642274765857, direction: "in" },

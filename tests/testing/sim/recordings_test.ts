@@ -4,11 +4,8 @@ import { main } from "../../../effects/cli.ts";
 import { simulate, type SimulateOptions, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { counter } from "../../examples/counter.ts";
-import { longTest } from "../../support/long.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { inFolder } from "../../support/directory.ts";
-
-const test = testsThatNeed("read", "write");
 
 const OPTIONS: SimulateOptions = { seeds: [3], faults: "calm", seconds: 1, nodes: 3, clients: 2, shrinkRuns: 0 };
 
@@ -25,7 +22,7 @@ async function totalOf(folder: string): Promise<{ readonly runs: number; readonl
   return { runs, steps };
 }
 
-longTest(
+releaseTest(
   "a failed simulation reports the path of its recordings, which can be replayed",
   () =>
     inFolder(async (folder) => {
@@ -45,7 +42,7 @@ longTest(
     }),
 );
 
-test("a failure is still reported if its recording cannot be written", () =>
+landingTest("a failure is still reported if its recording cannot be written", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/file`, "");
     const told = (await messageOf({ ...OPTIONS, recordings: `${folder}/file` })).split("\n");

@@ -19,7 +19,7 @@ import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { RunHooks, SimWorld } from "../../../effects/testing/sim/workload.ts";
 import { counterApp, planOf, proposals, shortPlan } from "./setup.ts";
 import { AppHost } from "../../../effects/testing/sim/simulated_host/host.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 
 const chaos = shortPlan(7, PROFILES.chaos, 15);
@@ -32,14 +32,14 @@ function sentenceOf({ failure }: RunOutcome): string {
   return failure === null ? "" : `${failure.check}: ${failure.sentence}`;
 }
 
-longTest("a seed always produces the same trace", async () => {
+releaseTest("a seed always produces the same trace", async () => {
   const first = await runPlan(counterApp, chaos, { workload: proposals });
   const second = await runPlan(counterApp, chaos, { workload: proposals });
   assertEquals(first, second);
   assertEquals(first.failure, null);
 });
 
-longTest("a seed produces the same trace in another process", async () => {
+releaseTest("a seed produces the same trace in another process", async () => {
   const code = `
     import { runPlan } from "${new URL("../../../effects/testing/sim/run_plan.ts", import.meta.url)}";
     import { PROFILES } from "${new URL("../../../effects/testing/sim/plan/profiles.ts", import.meta.url)}";
@@ -53,7 +53,7 @@ longTest("a seed produces the same trace in another process", async () => {
   assertEquals(stdout.trim(), hash, stderr);
 });
 
-Deno.test("different seeds produce different traces", async () => {
+landingTest("different seeds produce different traces", async () => {
   const hashes = new Set<string>();
   for (let seed = 1; seed <= 3; seed++) {
     hashes.add((await runPlan(counterApp, planOf([], { seed, seconds: 2 }), { workload: proposals })).hash);
@@ -61,14 +61,14 @@ Deno.test("different seeds produce different traces", async () => {
   assertEquals(hashes.size, 3);
 });
 
-Deno.test("the hash can cover the whole state after every step", async () => {
+landingTest("the hash can cover the whole state after every step", async () => {
   const [cheap, full, again] = [await run(), await run({ fullTrace: true }), await run({ fullTrace: true })];
   assertNotEquals(cheap.hash, full.hash);
   assertEquals(full.hash, again.hash);
   assertEquals(cheap.tally, full.tally);
 });
 
-longTest("a seed always produces the same node states", async () => {
+releaseTest("a seed always produces the same node states", async () => {
   const full = () => runPlan(counterApp, chaos, { workload: proposals, fullTrace: true });
   assertEquals((await full()).hash, (await full()).hash);
 });
@@ -85,7 +85,7 @@ Deno.test("an unbounded request queue is a failure", async () => {
   );
 });
 
-Deno.test("a failed snapshot is a failure unless the node stops or has a disk fault", async () => {
+landingTest("a failed snapshot is a failure unless the node stops or has a disk fault", async () => {
   let calls = 0;
   const app: App<number, number, null, number> = {
     ...counterApp,
@@ -114,7 +114,7 @@ Deno.test("a failed snapshot is a failure unless the node stops or has a disk fa
   assertEquals(await seen([{ type: "snapshots", at: 2_500, node: 2 }, crash]), "");
 });
 
-Deno.test("a run's tally counts its events", async () => {
+landingTest("a run's tally counts its events", async () => {
   const { failure, tally } = await run();
   assertEquals(failure, null);
   assertEquals([tally.runs, tally.elections], [1, 1]);
@@ -173,7 +173,7 @@ Deno.test("an unhandled rejection is a failure", async () => {
   assertStringIncludes(sentenceOf(outcome), "nobody listens");
 });
 
-longTest("a workload that throws, reports a violation or never settles is a failure", async () => {
+releaseTest("a workload that throws, reports a violation or never settles is a failure", async () => {
   const conclude = await run({
     workload: (world) => ({ ...proposals(world), conclude: async () => await violated("Judge", "it is wrong") }),
   });
@@ -188,7 +188,7 @@ longTest("a workload that throws, reports a violation or never settles is a fail
   assertStringIncludes(sentenceOf(never), "timed out waiting for every request to be answered");
 });
 
-Deno.test("a workload wraps the state machine at every node start", async () => {
+landingTest("a workload wraps the state machine at every node start", async () => {
   const wrapped: number[] = [];
   const plan = planOf([{ type: "crashes", at: 1_500, node: 2, forMs: 200 }], { seconds: 3 });
   const { failure } = await runPlan(counterApp, plan, {
@@ -198,7 +198,7 @@ Deno.test("a workload wraps the state machine at every node start", async () => 
   assertEquals(wrapped, [1, 2, 3, 2]);
 });
 
-Deno.test("a recorder receives its own node's inputs and is closed", async () => {
+landingTest("a recorder receives its own node's inputs and is closed", async () => {
   const seen = { begun: 0, folded: 0, closed: 0 };
   const recorder: Recorder = {
     begin: () => void seen.begun++,

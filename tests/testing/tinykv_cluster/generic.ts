@@ -1,10 +1,10 @@
 // TinyKV's GenericTest: clients write their own keys through rounds of faults, then verify them.
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { Client } from "./client.ts";
 import { ELECTION_MS, seeds, withCluster } from "./setup.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 export interface Scenario {
   /** The number of clients. */
@@ -29,21 +29,40 @@ export interface Happened {
   readonly snapshotsRestored: number;
 }
 
-/** The duration of a round in milliseconds, and the number of rounds. */
-const ROUND_MS = 5_000;
-const ROUNDS = 3;
+interface Rounds {
+  readonly count: number;
+  /** The duration of each round in milliseconds. */
+  readonly ms: number;
+}
+
+/** The rounds that TinyKV runs. */
+const FULL_ROUNDS: Rounds = { count: 3, ms: 5_000 };
+const SHORT_ROUND: Rounds = { count: 1, ms: 1_500 };
+
 /** The probability of message loss on an unreliable network. */
 const LOSS = 101 / 1_000;
 
-/** Tests `scenario`. Scenarios with crashes run on both durable and volatile stores. */
+/**
+ * Tests `scenario` twice: with one short round in the quick tier, and at TinyKV's length in the release tier. There, scenarios
+ * with crashes run on both durable and volatile stores.
+ */
 export function testGeneric(name: string, scenario: Scenario, expected: Partial<Happened> = {}): void {
-  longTest(name, async () => {
+  Deno.test(`${name}, in one short round`, async () => {
+    const { commands } = await genericTest(scenario, { seed: seeds(1)[0], durable: false, rounds: SHORT_ROUND });
+    assertGreaterOrEqual(commands, scenario.clients);
+  });
+
+  releaseTest(name, async () => {
     const kinds = scenario.crash === true ? [false, true] : [false];
     const all = seeds(scenario.clients > 10 ? 1 : 4 - kinds.length);
     const happened = { commands: 0, leaders: 0, snapshotsRestored: 0 };
     for (const seed of all) {
       for (const durable of kinds) {
-        const { commands, leaders, snapshotsRestored } = await genericTest(scenario, seed, durable);
+        const { commands, leaders, snapshotsRestored } = await genericTest(scenario, {
+          seed,
+          durable,
+          rounds: FULL_ROUNDS,
+        });
         happened.commands += commands;
         happened.leaders += leaders;
         happened.snapshotsRestored += snapshotsRestored;
@@ -58,7 +77,13 @@ export function testGeneric(name: string, scenario: Scenario, expected: Partial<
   });
 }
 
-async function genericTest(scenario: Scenario, seed: number, durable: boolean): Promise<Happened> {
+interface Run {
+  readonly seed: number;
+  readonly durable: boolean;
+  readonly rounds: Rounds;
+}
+
+async function genericTest(scenario: Scenario, { durable, rounds, seed }: Run): Promise<Happened> {
   const { clients, crash = false, maxLog } = scenario;
   const compaction = maxLog === undefined ? undefined : { entries: maxLog, keep: 1 };
   let commands = 0;
@@ -66,8 +91,8 @@ async function genericTest(scenario: Scenario, seed: number, durable: boolean): 
     const random = seededRandom(seed);
     const all = Array.from({ length: clients }, (_, id) => new Client(cluster, id));
     await cluster.sleep(2 * ELECTION_MS);
-    for (let round = 0; round < ROUNDS; round++) {
-      const written = await workedRound(cluster, all, scenario, random);
+    for (let round = 0; round < rounds.count; round++) {
+      const written = await workedRound(cluster, all, scenario, random, rounds.ms);
       if (crash) {
         await cluster.kill(...cluster.ids);
         await cluster.sleep(500);
@@ -87,6 +112,7 @@ async function workedRound(
   clients: readonly Client[],
   { unreliable = false, partitions = false }: Scenario,
   random: Random,
+  durationMs: number,
 ): Promise<readonly number[]> {
   let over = false;
   const isOver = (): boolean => over;
@@ -99,7 +125,7 @@ async function workedRound(
     await cluster.sleep(300);
     faults = cluster.watch(disturb(cluster, { unreliable, partitions }, random, isOver));
   }
-  await cluster.sleep(began + ROUND_MS - cluster.clock.now());
+  await cluster.sleep(began + durationMs - cluster.clock.now());
   over = true;
   await faults;
   await cluster.sleep(ELECTION_MS);

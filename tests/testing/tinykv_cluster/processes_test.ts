@@ -5,12 +5,12 @@ import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { ProcessClient } from "./process_client.ts";
 import { onePartition, oneSnapshot } from "./scripts.ts";
 import { ELECTION_MS, HEARTBEAT_MS } from "./setup.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { inFolder } from "../../support/directory.ts";
 
-longTest("TestOnePartition2B on real processes", () => withProcesses(5, [], onePartition));
+releaseTest("TestOnePartition2B on real processes", () => withProcesses(5, [], onePartition));
 
-longTest(
+releaseTest(
   "TestOneSnapshot2C on real processes",
   () => withProcesses(3, ["--compact-entries", "10", "--keep-entries", "1"], oneSnapshot),
 );

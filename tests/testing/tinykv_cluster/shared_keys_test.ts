@@ -12,7 +12,7 @@ import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { some } from "../../support/either.ts";
 import { Client } from "./client.ts";
 import { assertGood, DELAYS, ELECTION_MS, seeds, withCluster } from "./setup.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 const FAULTS: Faults = {
@@ -22,7 +22,7 @@ const FAULTS: Faults = {
   ...{ partitions: 12, oneWayCuts: 3, bridges: 3, crashes: 10, blackouts: 2, transfers: 7, snapshots: 4 },
 };
 
-longTest("clients that share keys have a linearizable history under faults", async () => {
+releaseTest("clients that share keys have a linearizable history under faults", async () => {
   let tally = emptyTally();
   for (const seed of seeds(24)) {
     const sizes = {

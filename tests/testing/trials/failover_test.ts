@@ -12,7 +12,7 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { right } from "../../support/either.ts";
 import { FAKE_NODE, fakeCluster } from "../processes/fake.ts";
 import { inFolder } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 Deno.test("median() returns the middle value", () => {
   assertEquals(median([3]), 3);
@@ -20,7 +20,7 @@ Deno.test("median() returns the middle value", () => {
   assertEquals(median([10, 1, 2, 4]), 3);
 });
 
-longTest(
+landingTest(
   "after each kill a write is acknowledged, and the killed node rejoins",
   () =>
     withCluster([], async (options) => {
@@ -32,13 +32,13 @@ longTest(
     }),
 );
 
-longTest("a cluster without a leader is an error, not a measurement", () =>
+landingTest("a cluster without a leader is an error, not a measurement", () =>
   withCluster([], async (options) => {
     options.cluster.pause(1, 2, 3);
     assertEquals(await measureFailover({ ...options, boundMs: 10 }), E.left("There was no leader within 10 ms."));
   }));
 
-longTest("a cluster that accepts no writes is an error", () =>
+landingTest("a cluster that accepts no writes is an error", () =>
   withCluster(["--bug", "refuse"], async (options) => {
     assertEquals(
       await measureFailover({ ...options, boundMs: 100 }),
@@ -46,14 +46,14 @@ longTest("a cluster that accepts no writes is an error", () =>
     );
   }));
 
-longTest("failover prints the times and passes within the limit", async () => {
+releaseTest("failover prints the times and passes within the limit", async () => {
   const output = new CapturedOutput();
   assertEquals(await run({ times: "2" }, output), 0);
   assertMatch(output.lines[0], /^run +killed the leader of 3 nodes 2 times; election timeout 1000 ms$/);
   assertMatch(output.lines[2], /^median +\d+ ms: 0\.\d\d election timeouts \(limit: 2\)$/);
 });
 
-longTest("the command writes one object with --json", async () => {
+releaseTest("the command writes one object with --json", async () => {
   const output = new CapturedOutput();
   assertEquals(await run({ times: "1", json: true }, output), 0);
   const { good, leaseEndsOnDisconnect, waits } = JSON.parse(output.lines.join("\n"));
@@ -61,7 +61,7 @@ longTest("the command writes one object with --json", async () => {
   for (const name of ["jobMs", "writeMs", "closeMs"]) assertGreater(leaseEndsOnDisconnect[name], 0);
 });
 
-longTest("failover fails if the cluster cannot be measured", async () => {
+releaseTest("failover fails if the cluster cannot be measured", async () => {
   for (const flags of [["--fails", "always"], ["--bug", "refuse"]]) {
     const output = new CapturedOutput();
     assertEquals(await run({ times: "1", electionMs: "100" }, output, flags), 1);

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { inFolder } from "../../support/directory.ts";
 
 const RUNS = {
@@ -14,7 +14,7 @@ const RUNS = {
 };
 
 for (const [name, given] of Object.entries(RUNS)) {
-  longTest(name, () =>
+  releaseTest(name, () =>
     inFolder(async (data) => {
       const output = new CapturedOutput();
       const usual = { minutes: "0.15", clients: "4", electionMs: "500", recoveryMs: "120000", data, json: true };

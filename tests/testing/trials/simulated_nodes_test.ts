@@ -6,7 +6,7 @@ import { runScript } from "../sim/simulated_cluster.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
 import type { TrialReport } from "../../../effects/testing/trials/report.ts";
 import { runTrial } from "../../../effects/testing/trials/trial.ts";
-import { longTest } from "../../support/long.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 async function tryNodes(seed: number, faults: readonly ClusterFault[], leaseReads: boolean): Promise<TrialReport> {
@@ -20,14 +20,14 @@ async function tryNodes(seed: number, faults: readonly ClusterFault[], leaseRead
   return reports[0];
 }
 
-longTest("simulated nodes pass a trial with all faults, deterministically", async () => {
+releaseTest("simulated nodes pass a trial with all faults, deterministically", async () => {
   const report = await tryNodes(7, CLUSTER_FAULTS, false);
   assertEquals([report.failures, report.verdict, report.rounds], [[], "Linearizable", 2]);
   for (const kind of CLUSTER_FAULTS) assertGreater(report.faults[kind], 0, kind);
   assertEquals(await tryNodes(7, CLUSTER_FAULTS, false), report);
 });
 
-Deno.test("simulated nodes pass a trial with lease reads and all faults", async () => {
+landingTest("simulated nodes pass a trial with lease reads and all faults", async () => {
   for (let seed = 1; seed <= times(5, 1); seed++) {
     const { failures, verdict } = await tryNodes(seed, CLUSTER_FAULTS, true);
     assertEquals([failures, verdict], [[], "Linearizable"]);

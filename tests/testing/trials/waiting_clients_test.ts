@@ -6,6 +6,7 @@ import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { runScript, type SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { times } from "../../support/times.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const ELECTION_MS = 1_000;
 
@@ -34,7 +35,7 @@ async function waitOf(cluster: SimulatedCluster, node: NodeId, key: string): Pro
 }
 
 for (const [name, begin] of Object.entries(FAULTS)) {
-  Deno.test(`when a leader ${name}, clients of the other nodes wait at most 2.7 election timeouts`, async () => {
+  landingTest(`when a leader ${name}, clients of the other nodes wait at most 2.7 election timeouts`, async () => {
     const plan = makePlan(1, { faults: CALM, nodes: 3, clients: 100, electionMs: ELECTION_MS });
     let longest = 0;
     const { failure } = await runScript(plan, async (cluster) => {

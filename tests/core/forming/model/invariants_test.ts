@@ -1,6 +1,6 @@
 // Small parts of the exhaustive check, which its mutants must fail. `deno task explore:forming` runs all of it.
 import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
-import { longTest } from "../../../support/long.ts";
+import { landingTest } from "../../../support/tiers.ts";
 import { explore, type Result } from "./explore.ts";
 import type { Limit } from "./limits.ts";
 import { findEndless, type Vertex } from "./recovery.ts";
@@ -29,12 +29,12 @@ function results(): readonly Result[] {
 
 // One test for each invariant, so that a mutant shows which of them has caught it.
 for (const invariant of Object.values(INVARIANTS)) {
-  longTest(`${invariant}, while a cluster forms`, () => {
+  landingTest(`${invariant}, while a cluster forms`, () => {
     assertEquals(results().find(({ violation }) => violation?.invariant === invariant)?.violation?.story, undefined);
   });
 }
 
-longTest("the limits excuse a bounded number of states", () => {
+landingTest("the limits excuse a bounded number of states", () => {
   for (const [i, [name, , , maxExcused]] of PARTS.entries()) {
     const { excused, states } = results()[i];
     assertGreater(states, 20, name);

@@ -8,6 +8,7 @@ import { right } from "../../../support/either.ts";
 import { entriesOf } from "../../storage/persists.ts";
 import { Cluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const MIB = 2 ** 20;
 
@@ -34,7 +35,7 @@ describe("the memory budget", () => {
     await assertRejects(() => new Cluster(1).start(1, { memoryBytes: 256 }), Error, "`memoryBytes` must be at least");
   });
 
-  it("bounds the log on the leader and on a follower whose apply is stalled", async () => {
+  it("bounds the log on the leader and on a follower whose apply is stalled", LANDING, async () => {
     const cluster = new Cluster(3);
     const machines = [new HeavyCounter(), new HeavyCounter(), new HeavyCounter()];
     for (const [i, stateMachine] of machines.entries()) {

@@ -3,6 +3,7 @@ import { assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { right } from "../../../support/either.ts";
 import { type Cluster, type CounterNode, withCluster } from "../cluster.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 interface Roles {
   readonly leader: CounterNode;
@@ -102,8 +103,11 @@ for (const asked of ["leader", "follower"] as const) {
       assertLess(await removeUnconfirmed(cluster, asked, { signal: abort.signal, timeoutMs: 60_000 }), 151);
     }));
 
-  Deno.test(`an unconfirmed change succeeds on the ${asked} once the leader is lost`, () =>
-    withCluster(4, {}, async (cluster) => {
-      assertLess(await removeUnconfirmed(cluster, asked, { timeoutMs: 60_000 }), 5_000);
-    }));
+  landingTest(
+    `an unconfirmed change succeeds on the ${asked} once the leader is lost`,
+    () =>
+      withCluster(4, {}, async (cluster) => {
+        assertLess(await removeUnconfirmed(cluster, asked, { timeoutMs: 60_000 }), 5_000);
+      }),
+  );
 }

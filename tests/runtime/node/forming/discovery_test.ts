@@ -16,6 +16,7 @@ import { times } from "../../../support/times.ts";
 import { alarmsOf, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { among } from "../older_peers.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const PEERS = ["a", "b", "c"];
 
@@ -119,7 +120,7 @@ describe("discoverCluster", () => {
     assertEquals(await deployment.add("b", 1), 1);
   });
 
-  it("forms one cluster although nodes restart at random during the bootstrap", async () => {
+  it("forms one cluster although nodes restart at random during the bootstrap", LANDING, async () => {
     const peers = [...PEERS, "d", "e"];
     for (let seed = 1; seed <= times(100, 4); seed++) {
       await using deployment = new Deployment(seed);
@@ -135,7 +136,7 @@ describe("discoverCluster", () => {
     }
   });
 
-  it("scales 3 to 5 to 3 to 4 without reusing an id", async () => {
+  it("scales 3 to 5 to 3 to 4 without reusing an id", LANDING, async () => {
     await using deployment = await Deployment.running();
     for (const address of ["d", "e"]) deployment.launch(address, { address });
     await deployment.reaches([1, 2, 3, 4, 5]);
@@ -146,7 +147,7 @@ describe("discoverCluster", () => {
     assertEquals(await deployment.add("d", 1), 2);
   });
 
-  it("replaces every lost volume under a new id, and restarts afterwards", async () => {
+  it("replaces every lost volume under a new id, and restarts afterwards", LANDING, async () => {
     await using deployment = await Deployment.running();
     for (const [i, name] of PEERS.entries()) {
       await deployment.stop(name, { wipe: true });
@@ -159,7 +160,7 @@ describe("discoverCluster", () => {
     assertEquals(await deployment.add("a", 1), 2);
   });
 
-  it("never bootstraps again after a majority of volumes is lost", async () => {
+  it("never bootstraps again after a majority of volumes is lost", LANDING, async () => {
     await using deployment = await Deployment.running();
     for (const name of PEERS) await deployment.stop(name, { wipe: name !== "a" });
     for (const name of ["b", "c", "a"]) {
@@ -173,7 +174,7 @@ describe("discoverCluster", () => {
     assertEquals(deployment.nodes.size, 0);
   });
 
-  it("does not let a node that advertises a stopped member's address evict it", async () => {
+  it("does not let a node that advertises a stopped member's address evict it", LANDING, async () => {
     await using deployment = await Deployment.running();
     await deployment.stop("c");
     deployment.launch("d", { address: "c" });
@@ -181,7 +182,7 @@ describe("discoverCluster", () => {
     assertEquals(deployment.node("a").status().members.map(({ id }) => id), [1, 2, 3]);
   });
 
-  it("keeps a member whose stale name leads to an empty node, and says how to decide", async () => {
+  it("keeps a member whose stale name leads to an empty node, and says how to decide", LANDING, async () => {
     await using deployment = await Deployment.running();
     await deployment.stop("c");
     const reasons: string[] = [];
@@ -235,7 +236,7 @@ describe("discoverCluster", () => {
     return deployment;
   }
 
-  it("keeps two clusters with writes running, and both raise the alarm until one is gone", async () => {
+  it("keeps two clusters with writes running, and both raise the alarm until one is gone", LANDING, async () => {
     await using deployment = await startedOver();
     await deployment.add("a", 100);
     for (const name of ["b", "c"]) deployment.launch(name, { expect: 1 });

@@ -15,6 +15,7 @@ import type { Transport } from "../../../../effects/runtime/transport/transport.
 import { right } from "../../../support/either.ts";
 import { alarmsOf } from "../cluster.ts";
 import { Fleet } from "./fleet.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 async function backUp(fleet: Fleet): Promise<Backup> {
   const file = right(await fleet.waitFor(fleet.node(1).backup()));
@@ -57,7 +58,7 @@ describe("the cluster id", () => {
     return fleet;
   }
 
-  it("stops a second cluster without writes, after the minute in which DNS may be stale", async () => {
+  it("stops a second cluster without writes, after the minute in which DNS may be stale", LANDING, async () => {
     await using fleet = await forked();
     await fleet.start(1);
     await fleet.clock.advance(55_000);
@@ -105,7 +106,7 @@ describe("the cluster id", () => {
   });
 });
 
-describe("the diagnosis", () => {
+describe("the diagnosis", LANDING, () => {
   function diagnosisOf(fleet: Fleet): { readonly ongoing: readonly string[]; readonly steps: readonly string[] } {
     const reports = { reports: [1, 2].map((id) => reportOf(fleet.node(id))), unanswered: [] };
     const findings = diagnoseCollected(reports);
@@ -179,7 +180,7 @@ describe("a dead voter", () => {
 
 describe("empty nodes", () => {
   for (const removed of [true, false]) {
-    it(`do not bootstrap after meeting a survivor that has ${removed ? "" : "not "}removed them`, async () => {
+    it(`do not bootstrap after meeting a survivor that has ${removed ? "" : "not "}removed them`, LANDING, async () => {
       await using fleet = await Fleet.running();
       if (removed) right(await fleet.change(1, { remove: [2, 3] }));
       await fleet.wipe(2, 3);
@@ -232,7 +233,7 @@ describe("empty nodes", () => {
 });
 
 describe("a new epoch", () => {
-  it("has a higher term and a new id each time the same backup is restored", async () => {
+  it("has a higher term and a new id each time the same backup is restored", LANDING, async () => {
     await using fleet = await Fleet.running();
     const backup = await backUp(fleet);
     for (let round = 0; round < 2; round++) {
@@ -247,7 +248,7 @@ describe("a new epoch", () => {
     }
   });
 
-  it("keeps its first leader although the members were restored at different times", async () => {
+  it("keeps its first leader although the members were restored at different times", LANDING, async () => {
     await using fleet = await Fleet.running();
     const backup = await backUp(fleet);
     for (let round = 0; round < 10; round++) {

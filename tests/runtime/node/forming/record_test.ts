@@ -14,9 +14,10 @@ import { StartFailure } from "../../../../effects/runtime/node/contract/failures
 import { left, right } from "../../../support/either.ts";
 import { among } from "../older_peers.ts";
 import { Fleet } from "./fleet.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 describe("versions", () => {
-  it("the cluster version rises after the last member is upgraded, and then excludes old nodes", async () => {
+  it("the cluster version rises after the last member is upgraded, and then excludes old nodes", LANDING, async () => {
     await using fleet = new Fleet(3);
     const old = new Set([1, 2, 3]);
     const transport = (id: number) => ({ transport: among(fleet.network.transport(`node-${id}`), old, 2) });
@@ -39,7 +40,7 @@ describe("versions", () => {
     assertEquals(fleet.node(3).status().lead, O.none);
   });
 
-  it("a new cluster has its version before the first command, whenever its first leader crashes", async () => {
+  it("a new cluster has its version before the first command, whenever its first leader crashes", LANDING, async () => {
     for (let ms = 0; ms <= 40; ms += 5) {
       for (const via of [0, 1]) {
         await using fleet = new Fleet(3);

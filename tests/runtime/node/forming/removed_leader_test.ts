@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { left, right } from "../../../support/either.ts";
 import { times } from "../../../support/times.ts";
 import { type Cluster, withCluster } from "../cluster.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 /** Starts the replacement and returns its outcome once the writes are sent. The link fails after `failAtMs`. */
 async function replace(cluster: Cluster, failAtMs: number, healAtMs: number) {
@@ -27,7 +28,7 @@ async function assertWritable(cluster: Cluster, failAtMs: number): Promise<void>
   assert(E.isRight(written), `no leader after the link failed at ${failAtMs} ms`);
 }
 
-Deno.test("a replaced leader can be stopped for good once changeMembers has succeeded", async () => {
+landingTest("a replaced leader can be stopped for good once changeMembers has succeeded", async () => {
   for (const failAtMs of MOMENTS) {
     await withCluster(1, {}, async (cluster) => {
       const { outcome } = await replace(cluster, failAtMs, failAtMs + 300);
@@ -40,7 +41,7 @@ Deno.test("a replaced leader can be stopped for good once changeMembers has succ
   }
 });
 
-Deno.test("a leader that restarts during its replacement does not block the election", async () => {
+landingTest("a leader that restarts during its replacement does not block the election", async () => {
   for (const failAtMs of MOMENTS) {
     await withCluster(1, {}, async (cluster) => {
       await replace(cluster, failAtMs, 3_000);
@@ -66,18 +67,21 @@ async function replaceBoth(cluster: Cluster, asked: "leader" | "follower", failA
 }
 
 for (const asked of ["leader", "follower"] as const) {
-  Deno.test(`all replaced voters can be stopped for good once changeMembers has succeeded on the ${asked}`, async () => {
-    // At these moments node 3 has acknowledged the last entry of the change, but does not learn of its commit.
-    for (const failAtMs of [140, 150]) {
-      await withCluster(2, {}, async (cluster) => {
-        assertEquals(right(await replaceBoth(cluster, asked, failAtMs)).voters, [3]);
-        for (const id of [1, 2]) cluster.isolate(id);
-        for (const id of [1, 2]) await cluster.stop(id);
-        const written = await cluster.waitFor(cluster.node(3).propose(1, { timeoutMs: 20_000 }));
-        assert(E.isRight(written), `no leader after the link failed at ${failAtMs} ms`);
-      });
-    }
-  });
+  landingTest(
+    `all replaced voters can be stopped for good once changeMembers has succeeded on the ${asked}`,
+    async () => {
+      // At these moments node 3 has acknowledged the last entry of the change, but does not learn of its commit.
+      for (const failAtMs of [140, 150]) {
+        await withCluster(2, {}, async (cluster) => {
+          assertEquals(right(await replaceBoth(cluster, asked, failAtMs)).voters, [3]);
+          for (const id of [1, 2]) cluster.isolate(id);
+          for (const id of [1, 2]) await cluster.stop(id);
+          const written = await cluster.waitFor(cluster.node(3).propose(1, { timeoutMs: 20_000 }));
+          assert(E.isRight(written), `no leader after the link failed at ${failAtMs} ms`);
+        });
+      }
+    },
+  );
 }
 
 Deno.test("a leader that is removed with another voter transfers leadership to a remaining one", async () => {

@@ -2,6 +2,7 @@ import { assertEquals, assertLess, assertObjectMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { left, right } from "../../../support/either.ts";
 import { Cluster, withCluster } from "../cluster.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 const ELECTION_MS = 1_000;
 
@@ -46,7 +47,7 @@ Deno.test("a forwarded write that a lost leader has replicated gets its reply", 
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(12), "the write was made more than once");
   }));
 
-Deno.test("forwarded writes get their replies and apply once, whenever the leader crashes", async () => {
+landingTest("forwarded writes get their replies and apply once, whenever the leader crashes", async () => {
   for (let ms = 0; ms <= 40; ms += 4) {
     await withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
       const { id: leader } = await cluster.leader();
@@ -75,7 +76,7 @@ Deno.test("a read forwarded to a lost leader is retried with the next leader", (
     assertLess(cluster.clock.now() - elected, 150, "a client waited for the leader that was cut off");
   }));
 
-Deno.test("a forwarded write gets its reply, whenever a newly elected leader crashes", async () => {
+landingTest("a forwarded write gets its reply, whenever a newly elected leader crashes", async () => {
   for (let ms = 0; ms <= 100; ms += 4) {
     await withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
       const first = await cluster.leader();
@@ -92,7 +93,7 @@ Deno.test("a forwarded write gets its reply, whenever a newly elected leader cra
   }
 });
 
-Deno.test("a forwarded write gets its reply if the crashed leader restarts before the next election", async () => {
+landingTest("a forwarded write gets its reply if the crashed leader restarts before the next election", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const cluster = await Cluster.started(3, { electionMs: ELECTION_MS }, seed);
     try {

@@ -5,6 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { loadMetadata, saveMetadata, withPeer } from "../../../../effects/runtime/node/state/metadata.ts";
 import { right } from "../../../support/either.ts";
 import { Fleet } from "./fleet.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 /** Only nodes 1 and 3 get the second write. Then node 1 stops and node 3 is rolled back. Returns its real disk. */
 async function rollBack(fleet: Fleet) {
@@ -76,7 +77,7 @@ describe("a rolled-back data directory", () => {
 });
 
 describe("an intact data directory", () => {
-  it("is admitted after any number of restarts, observed or not", async () => {
+  it("is admitted after any number of restarts, observed or not", LANDING, async () => {
     await using fleet = await Fleet.running();
     for (const id of [1, 2, 3, 1, 2, 3]) await fleet.restart(id);
     await fleet.stop(2);

@@ -1,10 +1,10 @@
 // The facts that running nodes collect for `wantedVoters`, and the changes that follow.
 import { assertEquals, assertLess, fail } from "@std/assert";
 import { right } from "../../../support/either.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest } from "../../../support/tiers.ts";
 import { isReady, Pods } from "./pods.ts";
 
-Deno.test("three new processes that crash do not stop three healthy ones, even if one of them led", async () => {
+landingTest("three new processes that crash do not stop three healthy ones, even if one of them led", async () => {
   await using pods = new Pods();
   const founders = await pods.add(3);
   const young = await pods.add(2);
@@ -16,7 +16,7 @@ Deno.test("three new processes that crash do not stop three healthy ones, even i
   await pods.assertServes(founders[0]);
 });
 
-Deno.test("a leader leaves beside a dead voter at once, without a new connection", async () => {
+landingTest("a leader leaves beside a dead voter at once, without a new connection", async () => {
   await using pods = new Pods();
   const [leader, dead, survivor] = await pods.add(3);
   await pods.lead(leader);
@@ -28,7 +28,7 @@ Deno.test("a leader leaves beside a dead voter at once, without a new connection
   await pods.assertServes(survivor);
 });
 
-Deno.test("a founder that is lost before its first connection is replaced", async () => {
+landingTest("a founder that is lost before its first connection is replaced", async () => {
   await using pods = new Pods();
   const starting = Promise.all([pods.start(), pods.start()]);
   void pods.start(undefined, true);
@@ -37,7 +37,7 @@ Deno.test("a founder that is lost before its first connection is replaced", asyn
   await pods.assertVoters([...survivors, ...await pods.add(1)], 12_000);
 });
 
-longTest("a full surge finishes, and young voters give their votes back when established ones leave", async () => {
+landingTest("a full surge finishes, and young voters give their votes back when established ones leave", async () => {
   await using pods = new Pods();
   const founders = await pods.add(3);
   const surge = await pods.add(3);
@@ -53,7 +53,7 @@ longTest("a full surge finishes, and young voters give their votes back when est
   await pods.assertVoters([...surge, ...young], 30_000);
 });
 
-longTest("a leader that has just joined knows who is dead", async () => {
+landingTest("a leader that has just joined knows who is dead", async () => {
   await using pods = new Pods();
   const [first, second, dead] = await pods.add(3);
   await pods.crash(dead);
@@ -65,7 +65,7 @@ longTest("a leader that has just joined knows who is dead", async () => {
   await pods.assertVoters([first, second, young], 6_000);
 });
 
-longTest("scaling from twelve to three takes no probe for each pair of members", async () => {
+landingTest("scaling from twelve to three takes no probe for each pair of members", async () => {
   await using pods = new Pods();
   const all = await pods.add(12);
   await pods.assertVoters(all, 35_000);
@@ -76,21 +76,24 @@ longTest("scaling from twelve to three takes no probe for each pair of members",
   await pods.assertVoters(all.slice(0, 3));
 });
 
-Deno.test("a second bad release cannot outvote the long-running processes of one that cannot read the state", async () => {
-  await using pods = new Pods();
-  const founders = await pods.add(3);
-  await pods.assertServes(founders[0]);
-  pods.migration = { appVersion: 1, migrate: () => fail("a bug") };
-  for (const founder of founders) {
-    await pods.add(1);
-    await pods.close(founder);
-  }
-  await pods.clock.advance(31_000);
-  pods.migration = { appVersion: 1, migrate: Number };
-  const crashing = await pods.add(3);
-  await pods.clock.advance(5_000);
-  assertEquals(crashing.map(isReady), [true, true, false]);
-  await pods.crash(...crashing);
-  await pods.clock.advance(12_000);
-  await pods.assertServes((await pods.add(1))[0]);
-});
+landingTest(
+  "a second bad release cannot outvote the long-running processes of one that cannot read the state",
+  async () => {
+    await using pods = new Pods();
+    const founders = await pods.add(3);
+    await pods.assertServes(founders[0]);
+    pods.migration = { appVersion: 1, migrate: () => fail("a bug") };
+    for (const founder of founders) {
+      await pods.add(1);
+      await pods.close(founder);
+    }
+    await pods.clock.advance(31_000);
+    pods.migration = { appVersion: 1, migrate: Number };
+    const crashing = await pods.add(3);
+    await pods.clock.advance(5_000);
+    assertEquals(crashing.map(isReady), [true, true, false]);
+    await pods.crash(...crashing);
+    await pods.clock.advance(12_000);
+    await pods.assertServes((await pods.add(1))[0]);
+  },
+);

@@ -14,6 +14,7 @@ import { right } from "../../../support/either.ts";
 import { pipeWorld } from "../../transport/pipes.ts";
 import type { CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 type Settings = Partial<Omit<NodeSettings<never, never, never, never>, "stateMachine">>;
 
@@ -133,24 +134,28 @@ describe("when the leader is killed", () => {
     assertEquals(cluster.syncs.filter((id) => id !== 1).sort(), [2, 2, 2, 3, 3, 3]);
   });
 
-  it("writes and reads on every node continue without waiting for a tick, whenever they were sent", async () => {
-    for (const size of [3, 5]) {
-      for (const sentAtMs of [-3, -2, -1, 0, 1, 2, 4, 6]) {
-        await using cluster = await new Cluster(size).settle();
-        const send = () =>
-          cluster.ids.slice(1).flatMap((
-            id,
-          ) => [cluster.node(id).propose(1), cluster.node(id).read(undefined as never)]);
-        const early = sentAtMs < 0 ? send() : [];
-        await cluster.clock.advance(Math.max(0, -sentAtMs));
-        const killedAt = cluster.clock.now();
-        cluster.kill(1);
-        await cluster.clock.advance(Math.max(0, sentAtMs));
-        for (const result of await cluster.clock.waitFor(Promise.all([...early, ...send()]))) right(result);
-        assertLess(cluster.clock.now() - killedAt, 30, `${size} nodes, sent at ${sentAtMs} ms`);
+  it(
+    "writes and reads on every node continue without waiting for a tick, whenever they were sent",
+    LANDING,
+    async () => {
+      for (const size of [3, 5]) {
+        for (const sentAtMs of [-3, -2, -1, 0, 1, 2, 4, 6]) {
+          await using cluster = await new Cluster(size).settle();
+          const send = () =>
+            cluster.ids.slice(1).flatMap((
+              id,
+            ) => [cluster.node(id).propose(1), cluster.node(id).read(undefined as never)]);
+          const early = sentAtMs < 0 ? send() : [];
+          await cluster.clock.advance(Math.max(0, -sentAtMs));
+          const killedAt = cluster.clock.now();
+          cluster.kill(1);
+          await cluster.clock.advance(Math.max(0, sentAtMs));
+          for (const result of await cluster.clock.waitFor(Promise.all([...early, ...send()]))) right(result);
+          assertLess(cluster.clock.now() - killedAt, 30, `${size} nodes, sent at ${sentAtMs} ms`);
+        }
       }
-    }
-  });
+    },
+  );
 
   it("a node that has just restarted helps to elect the next leader", async () => {
     await using cluster = await new Cluster(3).settle();
@@ -175,7 +180,7 @@ describe("when the leader is killed", () => {
     assertLessOrEqual(runs[1].from - killedAt, 1_020);
   });
 
-  it("a follower keeps its promise across a crash right after the first lease", async () => {
+  it("a follower keeps its promise across a crash right after the first lease", LANDING, async () => {
     for (const syncMs of [0, 5, 50]) {
       await using cluster = await new Cluster(3).settle();
       cluster.syncMs = syncMs;
@@ -220,7 +225,7 @@ describe("while the leader lives", () => {
     assertEquals(cluster.ids.map((id) => cluster.node(id).status().term), [1, 1, 1]);
   });
 
-  it("the cluster serves again as soon as it has reconnected after losing every connection", async () => {
+  it("the cluster serves again as soon as it has reconnected after losing every connection", LANDING, async () => {
     await using cluster = await new Cluster(3).settle();
     for (let round = 0; round < 12; round++) {
       for (const pipe of cluster.world.network.pipes) pipe.close();
@@ -273,7 +278,7 @@ describe("while the leader lives", () => {
 });
 
 describe("at the start", () => {
-  it("connected members serve at once, also after they were all killed", async () => {
+  it("connected members serve at once, also after they were all killed", LANDING, async () => {
     for (const size of [2, 3, 5]) {
       await using cluster = await new Cluster(size).start();
       assertLess(await cluster.timeWrite(size), 30);
@@ -318,7 +323,7 @@ describe("at the start", () => {
     }
   });
 
-  it("a founder that has lost its data hears from its cluster before it would found another", async () => {
+  it("a founder that has lost its data hears from its cluster before it would found another", LANDING, async () => {
     // `replicate`, `runOnLeader`, the tie-breaker and `serve --discover` accept joins.
     for (const [acceptJoins, downMs] of [10, 7_000, 7_070, 7_140].flatMap((ms) => [[false, ms], [true, ms]] as const)) {
       await using cluster = await new Cluster(1, { acceptJoins }).start();

@@ -6,6 +6,7 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import { left, right } from "../../../support/either.ts";
 import type { Cluster, CounterNode } from "../cluster.ts";
 import { applyValve, ledByNode1, Valve } from "../faults.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 /** Loops over `whileLeader` on nodes and records who is working. */
 class Workers {
@@ -115,21 +116,25 @@ describe("whileLeader", () => {
   });
 
   for (const connectedMs of [0, 6_000]) {
-    it(`is exclusive when followers restart with a shorter timeout ${connectedMs} ms before a partition`, async () => {
-      const cluster = await ledByNode1(() => ({ electionMs: 5_000 }));
-      const workers = new Workers(cluster);
-      await cluster.clock.advance(500);
-      for (const id of [2, 3, 2, 3]) {
-        await cluster.stop(id);
-        void workers.loop(await cluster.start(id, { electionMs: 400 }));
-      }
-      await cluster.clock.advance(connectedMs);
-      assertEquals([...workers.active], [1]);
-      cluster.isolate(1);
-      await cluster.clock.advance(8_000);
-      assertEquals([workers.active.size, workers.active.has(1), workers.maxActive], [1, false, 1]);
-      await cluster.close();
-    });
+    it(
+      `is exclusive when followers restart with a shorter timeout ${connectedMs} ms before a partition`,
+      LANDING,
+      async () => {
+        const cluster = await ledByNode1(() => ({ electionMs: 5_000 }));
+        const workers = new Workers(cluster);
+        await cluster.clock.advance(500);
+        for (const id of [2, 3, 2, 3]) {
+          await cluster.stop(id);
+          void workers.loop(await cluster.start(id, { electionMs: 400 }));
+        }
+        await cluster.clock.advance(connectedMs);
+        assertEquals([...workers.active], [1]);
+        cluster.isolate(1);
+        await cluster.clock.advance(8_000);
+        assertEquals([workers.active.size, workers.active.has(1), workers.maxActive], [1, false, 1]);
+        await cluster.close();
+      },
+    );
   }
 
   it("starts only after the entries of earlier terms are applied", async () => {
@@ -194,7 +199,7 @@ describe("a stalled follower", () => {
     return [cluster, () => (valves.forEach((valve) => valve.open()), cluster.close())];
   }
 
-  it("leaves the election to a healthy voter", async () => {
+  it("leaves the election to a healthy voter", LANDING, async () => {
     for (const stalled of [2, 3]) {
       const [cluster, close] = await withStalled([stalled]);
       await cluster.stop(1);
@@ -210,7 +215,7 @@ describe("a stalled follower", () => {
     await close();
   });
 
-  it("is elected if no healthy voter is left", async () => {
+  it("is elected if no healthy voter is left", LANDING, async () => {
     const [cluster, close] = await withStalled([2, 3]);
     await cluster.stop(1);
     assertEquals((await cluster.leader()).status().stalled, "stateMachine");
@@ -218,7 +223,7 @@ describe("a stalled follower", () => {
   });
 });
 
-describe("leaderPriority", () => {
+describe("leaderPriority", LANDING, () => {
   it("moves leadership to the highest healthy priority, and back after a restart", async () => {
     const cluster = await ledByNode1((id) => ({ leaderPriority: id, electionMs: 400 }));
     const settledLeader = async (): Promise<number> => {
@@ -250,7 +255,7 @@ describe("leaderPriority", () => {
   });
 });
 
-describe("electionMs", () => {
+describe("electionMs", LANDING, () => {
   for (const heartbeatMs of [100, 410, 650]) {
     it(`passes between the last heartbeat and a campaign, with heartbeatMs ${heartbeatMs}`, async () => {
       for (let phase = 0; phase < 8; phase++) {

@@ -8,6 +8,7 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import { right } from "../../../support/either.ts";
 import { Cluster, type CounterNode, type Wishes } from "../cluster.ts";
 import { ExpiringCounter } from "../counter.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 /** A command takes as many bytes as its value. */
 const SIZED: Codec<number> = { encode: (size) => new Uint8Array(size), decode: ({ length }) => E.right(length) };
@@ -80,7 +81,7 @@ const FAULTS: Readonly<Record<string, (stage: Stage) => void>> = {
 };
 
 for (const [fault, inject] of Object.entries(FAULTS)) {
-  Deno.test(`a leader with ${fault} is replaced once`, () =>
+  landingTest(`a leader with ${fault} is replaced once`, () =>
     Stage.run(async (stage) => {
       inject(stage);
       await stage.write(stage.node(2), 10_000);
@@ -107,7 +108,7 @@ const SHARED: Readonly<Record<string, (stage: Stage) => void>> = {
 };
 
 for (const [slowness, inject] of Object.entries(SHARED)) {
-  Deno.test(`the leader stays if every node has ${slowness}`, () =>
+  landingTest(`the leader stays if every node has ${slowness}`, () =>
     Stage.run(async (stage) => {
       const { term } = stage;
       inject(stage);
@@ -117,7 +118,7 @@ for (const [slowness, inject] of Object.entries(SHARED)) {
     }));
 }
 
-Deno.test("a leader on another continent stays, unless its work needs a lease", () =>
+landingTest("a leader on another continent stays, unless its work needs a lease", () =>
   Stage.run(async (stage) => {
     const { network, term } = stage;
     for (const link of [{ from: 1 }, { to: 1 }]) network.set({ minDelayMs: 160, maxDelayMs: 165 }, link);
@@ -128,7 +129,7 @@ Deno.test("a leader on another continent stays, unless its work needs a lease", 
     assertNotEquals((await stage.leader()).id, 1);
   }));
 
-Deno.test("a slow leader stays if it has the highest priority", () =>
+landingTest("a slow leader stays if it has the highest priority", () =>
   Stage.run(async (stage) => {
     const { term } = stage;
     FAULTS["slow links"](stage);
@@ -136,7 +137,7 @@ Deno.test("a slow leader stays if it has the highest priority", () =>
     assertEquals(stage.term, term);
   }, (id) => ({ leaderPriority: id === 1 ? 1 : 0 })));
 
-Deno.test("if slowness follows the leadership, followers stop replacing leaders", () =>
+landingTest("if slowness follows the leadership, followers stop replacing leaders", () =>
   Stage.run(async (stage) => {
     const before = stage.term;
     for (let seconds = 0; seconds < 40; seconds++) {
@@ -156,7 +157,7 @@ async function delayFor({ clock, network }: Stage, from: number, delayMs: number
   network.set({ minDelayMs: 0.2, maxDelayMs: 1 }, { from });
 }
 
-Deno.test("a leader stays if its links have recovered before the slowness is confirmed", async () => {
+landingTest("a leader stays if its links have recovered before the slowness is confirmed", async () => {
   // The outcome depends on when the probes are sent.
   for (const offsetMs of [0, 250, 500, 750]) {
     await Stage.run(async (stage) => {
@@ -169,12 +170,15 @@ Deno.test("a leader stays if its links have recovered before the slowness is con
   }
 });
 
-Deno.test("a leader that served well at first is replaced in time, although its predecessors were slow too", () =>
-  Stage.run(async (stage) => {
-    for (let round = 1; round <= 3; round++) {
-      const { id } = await stage.leader();
-      await delayFor(stage, id, 400, 10_000);
-      assertNotEquals((await stage.leader()).id, id, `round ${round}`);
-      await stage.clock.advance(6_000);
-    }
-  }));
+landingTest(
+  "a leader that served well at first is replaced in time, although its predecessors were slow too",
+  () =>
+    Stage.run(async (stage) => {
+      for (let round = 1; round <= 3; round++) {
+        const { id } = await stage.leader();
+        await delayFor(stage, id, 400, 10_000);
+        assertNotEquals((await stage.leader()).id, id, `round ${round}`);
+        await stage.clock.advance(6_000);
+      }
+    }),
+);

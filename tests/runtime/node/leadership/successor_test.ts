@@ -3,7 +3,7 @@ import { assertEquals, assertLess, assertNotEquals } from "@std/assert";
 import * as raft from "../../../../mod.ts";
 import { startTieBreaker } from "../../../../effects/runtime/replicate/tie_breaker.ts";
 import { right } from "../../../support/either.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 
 type Options = raft.DiscoveringMemberOptions;
 type Start = (options: Options, n: number) => Promise<raft.ClusterMember>;
@@ -102,7 +102,7 @@ Deno.test("a rollout moves leadership to the older release of a store, but not o
   }
 });
 
-longTest("a store's job is not sent back to an older release where it fails", async () => {
+landingTest("a store's job is not sent back to an older release where it fails", async () => {
   const processes = await new Processes().start(
     3,
     (options, n) =>
@@ -114,13 +114,13 @@ longTest("a store's job is not sent back to an older release where it fails", as
   assertEquals([processes.status(1).term, processes.all[1].isLeader], [term, false]);
 });
 
-longTest("when 17 of 20 processes leave, leadership moves once, to a process that stays", async () => {
+releaseTest("when 17 of 20 processes leave, leadership moves once, to a process that stays", async () => {
   const processes = await new Processes().start(20, job);
   const others = Array.from({ length: 15 }, (_, i) => i + 6);
   assertEquals(await processes.close([5, 1, ...others], 2), { elections: 1, leader: 4, voters: "2,3,4" });
 });
 
-Deno.test("a leader that is removed with other voters transfers to the best one that remains", async () => {
+landingTest("a leader that is removed with other voters transfers to the best one that remains", async () => {
   for (const asked of [1, 3]) {
     const processes = await new Processes().start(4, (options) => store({ ...options, ephemeralMember: false }));
     processes.all[1].node.setLeaderPriority(2);

@@ -8,6 +8,7 @@ import type { TransportHandler } from "../../../../effects/runtime/transport/tra
 import { right } from "../../../support/either.ts";
 import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 describe("a probe response", () => {
   it("does not claim uncommitted entries as permanent", async () => {
@@ -57,17 +58,20 @@ Deno.test("a follower at rest reads the time every second, even if its only prob
     assertEquals([...counts], [true, true]);
   }));
 
-Deno.test("the survivors of a dead follower come to rest, and notice its return at once", () =>
-  withCluster(3, { electionMs: 1_000, heartbeatMs: 100 }, async (cluster) => {
-    const { id } = await cluster.follower();
-    await cluster.clock.advance(2_000);
-    await cluster.stop(id);
-    await cluster.clock.advance(35_000);
-    using readings = spy(Arrivals.prototype, "tick");
-    await cluster.clock.advance(10_000);
-    assertLess(readings.calls.length, 50, "active ticks, of 200");
-    const leader = await cluster.leader();
-    await cluster.start(id);
-    await cluster.clock.advance(200);
-    assertEquals(right(await cluster.waitFor(leader.transferLeadership(id, { timeoutMs: 200 }))), id);
-  }));
+landingTest(
+  "the survivors of a dead follower come to rest, and notice its return at once",
+  () =>
+    withCluster(3, { electionMs: 1_000, heartbeatMs: 100 }, async (cluster) => {
+      const { id } = await cluster.follower();
+      await cluster.clock.advance(2_000);
+      await cluster.stop(id);
+      await cluster.clock.advance(35_000);
+      using readings = spy(Arrivals.prototype, "tick");
+      await cluster.clock.advance(10_000);
+      assertLess(readings.calls.length, 50, "active ticks, of 200");
+      const leader = await cluster.leader();
+      await cluster.start(id);
+      await cluster.clock.advance(200);
+      assertEquals(right(await cluster.waitFor(leader.transferLeadership(id, { timeoutMs: 200 }))), id);
+    }),
+);

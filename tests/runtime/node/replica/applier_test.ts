@@ -10,8 +10,8 @@ import { SystemState } from "../../../../effects/runtime/node/state/system_state
 import { encodeEnvelope } from "../../../../effects/runtime/session/envelope.ts";
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
 import { right } from "../../../support/either.ts";
-import { testsThatNeed } from "../../../support/permissions.ts";
 import { Counter } from "../counter.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 /** Applying a long backlog must not starve the event loop. */
 
@@ -25,7 +25,7 @@ class PromisingCounter extends Counter {
   }
 }
 
-testsThatNeed("net")(
+landingTest(
   "sockets are served while a backlog is applied, with a synchronous or asynchronous apply",
   async () => {
     for (const counter of [new Counter(), new PromisingCounter()]) {

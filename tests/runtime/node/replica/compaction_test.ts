@@ -5,7 +5,7 @@ import type { Batch, StateMachine, SystemRecord } from "../../../../effects/runt
 import { right } from "../../../support/either.ts";
 import { Cluster, type CounterNode, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 
 const LIMITS = { compaction: { bytes: 200, entries: 1_000_000, keep: 2 } }; // a command has two bytes
 
@@ -58,7 +58,7 @@ Deno.test("the byte limit counts entries from before a restart", async () => {
   assert(Math.max(...lengths) < 200, `${lengths}`);
 });
 
-Deno.test("the entry limit holds for any `keep`, without compacting on every write", async () => {
+landingTest("the entry limit holds for any `keep`, without compacting on every write", async () => {
   for (const keep of [undefined, 100, 1_000]) {
     await withCluster(1, { compaction: { entries: 100, ...keep === undefined ? {} : { keep } } }, async (cluster) => {
       const node = await cluster.leader();
@@ -76,7 +76,7 @@ Deno.test("the entry limit holds for any `keep`, without compacting on every wri
   }
 });
 
-Deno.test("a stalled snapshot transfer delays compaction only up to a limit", async () => {
+landingTest("a stalled snapshot transfer delays compaction only up to a limit", async () => {
   await withCluster(2, LIMITS, async (cluster) => {
     const leader = await cluster.leader();
     for (let i = 0; i < 50; i++) await write(cluster, leader, 10);
@@ -95,7 +95,7 @@ Deno.test("a stalled snapshot transfer delays compaction only up to a limit", as
   });
 });
 
-Deno.test("a node keeps running while snapshots fail, and compacts once they succeed", async () => {
+landingTest("a node keeps running while snapshots fail, and compacts once they succeed", async () => {
   const failing: readonly (() => Iterable<unknown>)[] = [
     () => JSON.parse("{"),
     () => ["text"],
@@ -126,7 +126,7 @@ Deno.test("a node keeps running while snapshots fail, and compacts once they suc
   }
 });
 
-longTest("a durable state machine's log is short while all members keep up, and long while one lags", async () => {
+releaseTest("a durable state machine's log is short while all members keep up, and long while one lags", async () => {
   for (const [compaction, isShort] of [[{}, true], [{ keep: 1_000 }, false]] as const) {
     const cluster = new Cluster(3);
     for (const id of [1, 2, 3]) {

@@ -14,6 +14,7 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import { left, right } from "../../../support/either.ts";
 import { alarmsOf, Cluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const CAPACITY = 1_000_000;
 const PIECE = 50_000;
@@ -157,20 +158,24 @@ describe("a cluster on small disks", () => {
     });
   }
 
-  it("rejects growing writes on every node before the smallest disk is full, and recovers by itself", async () => {
-    await setUp(1.05 * CAPACITY, 1.05 * CAPACITY, CAPACITY);
-    while (E.isRight(await add(1, 2))) await cluster.clock.advance(1500);
-    const { value } = machines[1];
-    assertEquals([value, cluster.node(1).status().diskFull], [18, [3]]);
-    assertMatch(JSON.stringify(left(await add(1))), /"DiskFull".*Node 3 has only 0.1 MiB/);
-    const session = right(await cluster.waitFor(cluster.node(1).openSession()));
-    assertMatch(JSON.stringify(left(await cluster.waitFor(session.propose(1)))), /DiskFull/);
-    await cluster.stop(1);
-    assertEquals(await cluster.waitFor(cluster.node(3).read(null)), E.right(value));
-    right(await add(-2, 3));
-    await cluster.clock.advance(1500);
-    assertEquals([await add(1, 2), cluster.node(2).status().diskFull], [E.right(value - 1), undefined]);
-  });
+  it(
+    "rejects growing writes on every node before the smallest disk is full, and recovers by itself",
+    LANDING,
+    async () => {
+      await setUp(1.05 * CAPACITY, 1.05 * CAPACITY, CAPACITY);
+      while (E.isRight(await add(1, 2))) await cluster.clock.advance(1500);
+      const { value } = machines[1];
+      assertEquals([value, cluster.node(1).status().diskFull], [18, [3]]);
+      assertMatch(JSON.stringify(left(await add(1))), /"DiskFull".*Node 3 has only 0.1 MiB/);
+      const session = right(await cluster.waitFor(cluster.node(1).openSession()));
+      assertMatch(JSON.stringify(left(await cluster.waitFor(session.propose(1)))), /DiskFull/);
+      await cluster.stop(1);
+      assertEquals(await cluster.waitFor(cluster.node(3).read(null)), E.right(value));
+      right(await add(-2, 3));
+      await cluster.clock.advance(1500);
+      assertEquals([await add(1, 2), cluster.node(2).status().diskFull], [E.right(value - 1), undefined]);
+    },
+  );
 
   it("accepts writes again once the voter with the full disk is down", async () => {
     await setUp(CAPACITY, CAPACITY, CAPACITY);
@@ -433,29 +438,33 @@ describe("a cluster on small disks", () => {
   });
 
   for (const pieces of [6, 7]) {
-    it(`a full voter that the majority needs survives a backlog that leaves ${pieces - 4} pieces free`, async () => {
-      [cluster, disks] = [new Cluster(3), []];
-      for (const id of [1, 2, 3]) {
-        const disk = disks[id] = memoryDisk({ capacity: 20 * CAPACITY });
-        const stateMachine = new Counter();
-        stateMachine.codec.command.encode = (command) => new TextEncoder().encode(`${command}`.padEnd(PIECE / 2));
-        await cluster.start(id, { storage: fileStorage("data", { disk, clock: cluster.clock }), stateMachine });
-      }
-      await cluster.leader();
-      await cluster.waitFor(cluster.node(1).transferLeadership(1));
-      fill(2, (disks[2].space!("data")!.freeBytes - pieces * PIECE) / CAPACITY);
-      await cluster.clock.advance(3_000);
-      for (let i = 0; i < 8; i++) right(await add(1));
-      await cluster.stop(3);
-      for (let i = 0; i < 8; i++) {
-        cluster.node(1).propose(1);
-        await cluster.clock.advance(1_000);
-      }
-      assertEquals(await Promise.race([cluster.node(2).stopped, "runs"]), "runs");
-      disks[2].remove("other");
-      await cluster.clock.advance(3_000);
-      right(await add(1));
-    });
+    it(
+      `a full voter that the majority needs survives a backlog that leaves ${pieces - 4} pieces free`,
+      LANDING,
+      async () => {
+        [cluster, disks] = [new Cluster(3), []];
+        for (const id of [1, 2, 3]) {
+          const disk = disks[id] = memoryDisk({ capacity: 20 * CAPACITY });
+          const stateMachine = new Counter();
+          stateMachine.codec.command.encode = (command) => new TextEncoder().encode(`${command}`.padEnd(PIECE / 2));
+          await cluster.start(id, { storage: fileStorage("data", { disk, clock: cluster.clock }), stateMachine });
+        }
+        await cluster.leader();
+        await cluster.waitFor(cluster.node(1).transferLeadership(1));
+        fill(2, (disks[2].space!("data")!.freeBytes - pieces * PIECE) / CAPACITY);
+        await cluster.clock.advance(3_000);
+        for (let i = 0; i < 8; i++) right(await add(1));
+        await cluster.stop(3);
+        for (let i = 0; i < 8; i++) {
+          cluster.node(1).propose(1);
+          await cluster.clock.advance(1_000);
+        }
+        assertEquals(await Promise.race([cluster.node(2).stopped, "runs"]), "runs");
+        disks[2].remove("other");
+        await cluster.clock.advance(3_000);
+        right(await add(1));
+      },
+    );
   }
 
   it("a full voter that the majority needs blocks writes, and takes deletes", async () => {
@@ -469,7 +478,7 @@ describe("a cluster on small disks", () => {
     await cluster.counts(3, 0);
   });
 
-  it("when the majority fills up too, deletes unblock it although one voter has fallen behind", async () => {
+  it("when the majority fills up too, deletes unblock it although one voter has fallen behind", LANDING, async () => {
     await setUp(CAPACITY, CAPACITY, CAPACITY);
     fill(3, 0.98);
     await cluster.clock.advance(3_000);
@@ -523,7 +532,7 @@ describe("a cluster on small disks", () => {
     assertEquals(results.map(E.isRight), [true, false, false, false, false]);
   });
 
-  it("compacts the log while it is full, so that deletes can continue", async () => {
+  it("compacts the log while it is full, so that deletes can continue", LANDING, async () => {
     await setUp(CAPACITY / 10);
     disks[1].open("other", { create: true }).truncate(0.087 * CAPACITY);
     for (let i = 0; i < 400; i++) {
@@ -623,7 +632,7 @@ describe("a cluster on small disks", () => {
     assertEquals(files(1), []);
   });
 
-  it("sends a snapshot that fills 80 % of both disks", async () => {
+  it("sends a snapshot that fills 80 % of both disks", LANDING, async () => {
     await setUp(10 * CAPACITY);
     right(await add(160));
     await addLearner(10 * CAPACITY);
@@ -632,7 +641,7 @@ describe("a cluster on small disks", () => {
     assertEquals([files(1), files(2), machines[1].openSnapshots], [[], [], 0]);
   });
 
-  it("fetches the snapshot again after a crash while its file was being consumed", async () => {
+  it("fetches the snapshot again after a crash while its file was being consumed", LANDING, async () => {
     await setUp(10 * CAPACITY);
     right(await add(110));
     await addLearner(10 * CAPACITY);

@@ -15,6 +15,7 @@ import { SESSION_LIMITS } from "../../../../effects/runtime/session/sessions.ts"
 import { left, right } from "../../../support/either.ts";
 import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 describe("at-most-once application", () => {
   it("reopens an idle session that idempotency keys have evicted", () =>
@@ -54,44 +55,54 @@ describe("at-most-once application", () => {
     }));
 
   for (const [outageMs, isEvicting] of [[12_000, false], [12_000, true], [70_000, true]] as const) {
-    it(`applies a new key after an outage of ${outageMs} ms${isEvicting ? " while old keys expire" : ""}`, () =>
-      withCluster(2, { sessions: { sessions: 2 } }, async (cluster) => {
-        const node = await cluster.leader();
-        const keys = isEvicting ? 30 : 5;
-        for (let i = 0; i < keys; i++) {
-          right(await cluster.waitFor(node.propose(1, { idempotencyKey: `${i}` })));
-          await cluster.clock.advance(2_000);
-        }
-        await cluster.stop(3 - node.id);
-        await cluster.clock.advance(3_000);
-        const waiting = node.propose(1, { idempotencyKey: "new", timeoutMs: 100_000 });
-        await cluster.clock.advance(outageMs);
-        await cluster.start(3 - node.id);
-        assertEquals(await cluster.waitFor(waiting), E.right(keys + 1));
-      }));
+    it(
+      `applies a new key after an outage of ${outageMs} ms${isEvicting ? " while old keys expire" : ""}`,
+      LANDING,
+      () =>
+        withCluster(2, { sessions: { sessions: 2 } }, async (cluster) => {
+          const node = await cluster.leader();
+          const keys = isEvicting ? 30 : 5;
+          for (let i = 0; i < keys; i++) {
+            right(await cluster.waitFor(node.propose(1, { idempotencyKey: `${i}` })));
+            await cluster.clock.advance(2_000);
+          }
+          await cluster.stop(3 - node.id);
+          await cluster.clock.advance(3_000);
+          const waiting = node.propose(1, { idempotencyKey: "new", timeoutMs: 100_000 });
+          await cluster.clock.advance(outageMs);
+          await cluster.start(3 - node.id);
+          assertEquals(await cluster.waitFor(waiting), E.right(keys + 1));
+        }),
+    );
   }
 
   for (const isRetried of [false, true]) {
-    it(`${isRetried ? "rejects" : "applies"} a command from a partitioned node if its key ${isRetried ? "may" : "cannot"} have been evicted`, async () => {
-      const cluster = await ledByNode1(() => ({ sessions: { sessions: 2 } }));
-      const send = (idempotencyKey: string) => cluster.waitFor(cluster.node(1).propose(1, { idempotencyKey }));
-      for (const key of "abc") right(await send(key));
-      cluster.isolate(3);
-      await cluster.clock.advance(3_000);
-      const waiting = cluster.node(3).propose(1, { idempotencyKey: "delayed", timeoutMs: 100_000 });
-      if (isRetried) right(await send("delayed"));
-      for (let i = 0; i < (isRetried ? 30 : 10); i++) {
-        await cluster.clock.advance(2_000);
-        right(await send(`${i}`));
-      }
-      cluster.network.healAll();
-      const result = await cluster.waitFor(waiting);
-      assertEquals(
-        E.isRight(result) ? result.right : result.left.type === "Rejected" && result.left.reason,
-        isRetried ? "SessionExpired" : 14,
-      );
-      await cluster.close();
-    });
+    it(
+      `${isRetried ? "rejects" : "applies"} a command from a partitioned node if its key ${
+        isRetried ? "may" : "cannot"
+      } have been evicted`,
+      LANDING,
+      async () => {
+        const cluster = await ledByNode1(() => ({ sessions: { sessions: 2 } }));
+        const send = (idempotencyKey: string) => cluster.waitFor(cluster.node(1).propose(1, { idempotencyKey }));
+        for (const key of "abc") right(await send(key));
+        cluster.isolate(3);
+        await cluster.clock.advance(3_000);
+        const waiting = cluster.node(3).propose(1, { idempotencyKey: "delayed", timeoutMs: 100_000 });
+        if (isRetried) right(await send("delayed"));
+        for (let i = 0; i < (isRetried ? 30 : 10); i++) {
+          await cluster.clock.advance(2_000);
+          right(await send(`${i}`));
+        }
+        cluster.network.healAll();
+        const result = await cluster.waitFor(waiting);
+        assertEquals(
+          E.isRight(result) ? result.right : result.left.type === "Rejected" && result.left.reason,
+          isRetried ? "SessionExpired" : 14,
+        );
+        await cluster.close();
+      },
+    );
   }
 
   it("drops the oldest replies beyond the leader's byte limit on every replica, and still deduplicates", async () => {

@@ -13,6 +13,7 @@ import type { Transport } from "../../../../effects/runtime/transport/transport.
 import { left, right } from "../../../support/either.ts";
 import { Cluster, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 /** Passes any value as an `A`, as a JavaScript caller could. */
 function untyped<A>(value: unknown): A {
@@ -253,7 +254,7 @@ Deno.test("a write that reaches no leader by its deadline is rejected", async ()
   });
 });
 
-Deno.test("forwarded batches stay within the message size limit", async () => {
+landingTest("forwarded batches stay within the message size limit", async () => {
   const sizes: number[] = [];
   const cluster = new Cluster(3);
   const watched = (id: number): Transport => ({

@@ -8,6 +8,7 @@ import { type Random, seededRandom } from "../../../../effects/runtime/random/ra
 import { times } from "../../../support/times.ts";
 import { Cluster, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 const COMMANDS = 100;
 
@@ -72,7 +73,7 @@ class Run {
   }
 }
 
-Deno.test("watchers that switch nodes see identical events without gaps", async () => {
+landingTest("watchers that switch nodes see identical events without gaps", async () => {
   for (let seed = 1; seed <= times(50, 3); seed++) {
     const random = seededRandom(seed);
     const wishes = { compaction: { entries: 20, keep: 5 } };

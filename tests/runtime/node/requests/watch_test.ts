@@ -11,6 +11,7 @@ import { writeStamp } from "../../../../effects/runtime/session/stamp.ts";
 import { right } from "../../../support/either.ts";
 import { type Cluster, type CounterNode, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 type Heard = WatchEvent<number, number>;
 
@@ -83,7 +84,7 @@ Deno.test("a watch can resume on another node after a crash", async () => {
   });
 });
 
-Deno.test("compacted entries are replaced by a snapshot that a copy can continue from", async () => {
+landingTest("compacted entries are replaced by a snapshot that a copy can continue from", async () => {
   await withCluster(3, { compaction: { entries: 20, keep: 5 } }, async (cluster) => {
     const copy = new Counter();
     const slow = cluster.node(1).watch({ after: 0 })[Symbol.asyncIterator]();

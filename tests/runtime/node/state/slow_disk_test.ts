@@ -5,8 +5,9 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../support/either.ts";
 import { Cluster } from "../cluster.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
-Deno.test("a follower that is still writing is not sent the same entries with every heartbeat", async () => {
+landingTest("a follower that is still writing is not sent the same entries with every heartbeat", async () => {
   const cluster = new Cluster(3);
   let syncMs = 0;
   let received = 0;

@@ -33,7 +33,7 @@ export const CLIENTS: readonly Mutant[] = [
     description: "A deposed leader returns the query result that it computed in advance, although the new leader " +
       "confirmed the read.",
     detector: PARTITIONS,
-    likelySeed: 10,
+    caughtAt: 10,
     expected: ["Real-Time Order"],
   },
   {
@@ -93,7 +93,7 @@ export const CLIENTS: readonly Mutant[] = [
     description:
       "A forwarded request that got no response counts as rejected and is sent again, so it can be executed twice.",
     detector: NETWORK,
-    likelySeed: 14,
+    caughtAt: 14,
     expected: ["Rejected Is Not Applied", "Exactly Once"],
   },
   {
@@ -105,7 +105,7 @@ export const CLIENTS: readonly Mutant[] = [
     description:
       "A proposal whose entry was replaced by a snapshot is reported as rejected, although its outcome is unknown.",
     detector: SNAPSHOTS,
-    likelySeed: 13,
+    caughtAt: 13,
     expected: ["Rejected Is Not Applied"],
   },
   {
@@ -167,7 +167,7 @@ export const CLIENTS: readonly Mutant[] = [
     description: "The lease is measured from the response instead of the request. After a pause between the two, " +
       "another node may already be the leader.",
     detector: SLOW_LEADERS,
-    likelySeed: 12,
+    caughtAt: 12,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {

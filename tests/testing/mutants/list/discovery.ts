@@ -44,7 +44,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "true",
     description: "A silent member is removed because its name or IP address leads to an empty node.",
     detector: DEPLOYMENTS,
-    likelySeed: 18,
+    caughtAt: 18,
     expected: ["No member with data is removed"],
   },
   {

@@ -78,7 +78,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "family < 3; family++",
     description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
-    likelySeed: 5,
+    caughtAt: 5,
     expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
@@ -139,7 +139,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    const reading",
     description: "A received snapshot replaces the log before it is durable: a crash can lose both.",
     detector: SNAPSHOTS_FOR_OTHERS,
-    likelySeed: 4,
+    caughtAt: 4,
     expected: ["A crash damages nothing", "Nodes start"],
   },
   {

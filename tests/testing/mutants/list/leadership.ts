@@ -48,7 +48,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return noEffects(leader);",
     description: "The leader never proposes to leave a joint configuration, which blocks all further changes.",
     detector: MEMBERS,
-    likelySeed: 4,
+    caughtAt: 4,
     expected: ["The cluster recovers"],
   },
   {

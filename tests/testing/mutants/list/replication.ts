@@ -57,7 +57,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A proposal is silently dropped while there is no leader, so its client never gets a response. " +
       "Seen in a TinyKV solution.",
     detector: BUSY,
-    likelySeed: 14,
+    caughtAt: 14,
     expected: ["Timely Answers"],
   },
   {
@@ -190,7 +190,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Installing a snapshot does not replace the configuration, so the node computes quorums from the " +
       "old configuration.",
     detector: MEMBERS,
-    likelySeed: 5,
+    caughtAt: 5,
     expected: ["The cluster recovers", "An election has", "A commit has", "One configuration"],
   },
   {

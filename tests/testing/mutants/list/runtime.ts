@@ -114,7 +114,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: ";",
     description: "A node that copied a diverged leader's snapshot helps it to outvote the only correct replica.",
     detector: DIVERGED_LEADER,
-    likelySeed: 34,
+    caughtAt: 34,
     expected: ["A correct replica is never overwritten"],
   },
   {
@@ -125,7 +125,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "    starts,\n    copiedAt: 0,\n    startTokens: [token,",
     description: "After a restart, a copy of a diverged replica counts as an independent witness.",
     detector: DIVERGED_LEADER,
-    likelySeed: 34,
+    caughtAt: 34,
     expected: ["A correct replica is never overwritten"],
   },
   {
@@ -268,7 +268,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "needsLease && isLeaseRevoked(leader) && stalled",
     description: "After a failed transfer, the leader stays in a term in which it can hold no lease.",
     detector: only({ failedTransfers: 8 }),
-    likelySeed: 11,
+    caughtAt: 11,
     expected: ["Leader Work"],
   },
   {
@@ -284,7 +284,7 @@ export const RUNTIME: readonly Mutant[] = [
     }],
     description: "A leader whose disk or state machine hangs keeps sending heartbeats.",
     detector: only({ hungDisks: 8, hungMachines: 8 }),
-    likelySeed: 4,
+    caughtAt: 4,
     expected: ["A hung leader steps down"],
   },
   {
@@ -295,7 +295,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "promiseMs",
     description: "The lease is computed from the leader's election timeout, although its followers have shorter ones.",
     detector: only({ settingChanges: 30, partitions: 20 }),
-    likelySeed: 48,
+    caughtAt: 48,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {
@@ -308,7 +308,7 @@ export const RUNTIME: readonly Mutant[] = [
     detector: only({ hungMachines: 60, delayMs: [1, 40] }, {
       plan: { seconds: 20, clients: 30, nodes: 3, electionMs: 500 },
     }),
-    likelySeed: 13,
+    caughtAt: 13,
     expected: ["Queries do not overlap apply"],
   },
   {

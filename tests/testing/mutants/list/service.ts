@@ -126,7 +126,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "if (bytes >= 0)",
     description: "Followers replace a leader whose links are busy, although their own are just as narrow.",
     detector: EQUALLY_NARROW,
-    likelySeed: 4,
+    caughtAt: 4,
     expected: [STAYS],
   },
 ];

@@ -1,7 +1,7 @@
 // Features that reach a member whose release does not know them.
 import type { Mutant } from "../mutant.ts";
 
-const WITHHELD = "tests/compat/features/withheld_test.ts";
+const WITHHELD = "tests/compat/features/withheld_landing_test.ts";
 
 export const VERSIONS: readonly Mutant[] = [
   {

@@ -1,7 +1,7 @@
 // Busy programs with a long election timeout, on the real TCP transport with simulated sockets and time.
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { readinessCheck } from "../../../../effects/runtime/http/readiness.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { Sweep } from "../processes/sweep.ts";
 import { EPISODE_NAMES, runBusy } from "./busy.ts";
@@ -24,13 +24,13 @@ async function assertPasses(fleet: BusyFleet, scenario: (fleet: BusyFleet) => Pr
 }
 
 for (const episode of EPISODE_NAMES) {
-  longTest(`a long timeout passes the episode ${episode}`, async () => {
+  releaseTest(`a long timeout passes the episode ${episode}`, async () => {
     const plan = { ...OPTIONS, ephemeralMember: episode.includes("Beside"), episodes: [episode] };
     assertEquals((await Sweep.of(2, (seed) => runBusy(seed, plan))).failures, []);
   });
 }
 
-longTest("a long timeout passes random episodes", async () => {
+releaseTest("a long timeout passes random episodes", async () => {
   assertEquals((await Sweep.of(times(100, 3), runBusy)).failures, []);
 });
 
@@ -56,7 +56,7 @@ Deno.test("a start that is killed does not delay the next one", async () => {
   });
 });
 
-Deno.test("a full promise survives the restart of a follower that would itself ask for short ones", async () => {
+landingTest("a full promise survives the restart of a follower that would itself ask for short ones", async () => {
   let leader = "";
   const fleet = new BusyFleet(
     1,
@@ -74,7 +74,7 @@ Deno.test("a full promise survives the restart of a follower that would itself a
   });
 });
 
-Deno.test("a node stays ready beside a blocked leader, but not beside a hung one or without a majority", async () => {
+landingTest("a node stays ready beside a blocked leader, but not beside a hung one or without a majority", async () => {
   for (const fault of ["hang", "kill"]) {
     await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
       const { followers: [asked, other], runner, world } = fleet;
@@ -89,7 +89,7 @@ Deno.test("a node stays ready beside a blocked leader, but not beside a hung one
   }
 });
 
-Deno.test("a preferred process waits five long timeouts", async () => {
+landingTest("a preferred process waits five long timeouts", async () => {
   await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
     const [preferred] = fleet.followers;
     preferred.node?.setLeaderPriority(1);
@@ -99,7 +99,7 @@ Deno.test("a preferred process waits five long timeouts", async () => {
   });
 });
 
-longTest("a leader that lacks the job does not keep it waiting for five long timeouts", async () => {
+releaseTest("a leader that lacks the job does not keep it waiting for five long timeouts", async () => {
   await using w = new Machine();
   const stores = await w.three(undefined, () => ({ electionMs: 10_000, requestTimeoutMs: 60_000 }));
   const follower = stores.find(({ isLeader }) => !isLeader)!;
@@ -108,7 +108,7 @@ longTest("a leader that lacks the job does not keep it waiting for five long tim
   assertEquals((await w.run(1, 15_000)).id, follower.node.id);
 });
 
-Deno.test("a long timeout does not hide a slow network, even after blocks", async () => {
+landingTest("a long timeout does not hide a slow network, even after blocks", async () => {
   await assertPasses(new BusyFleet(1, { ...OPTIONS, electionMs: 10_000 }), async (fleet) => {
     for (const pod of fleet.pods) await fleet.block(pod, 1_500);
     fleet.sockets.delayMs = 400;
@@ -117,10 +117,10 @@ Deno.test("a long timeout does not hide a slow network, even after blocks", asyn
   });
 });
 
-longTest("a leader that blocks without a pause is not taken for a slow network", async () => {
+releaseTest("a leader that blocks without a pause is not taken for a slow network", async () => {
   for (const seed of [523, 695, 772]) assertEquals((await runBusy(seed)).failure?.sentence, undefined);
 });
 
-Deno.test("two processes that restart together do not keep splitting the vote", async () => {
+landingTest("two processes that restart together do not keep splitting the vote", async () => {
   assertEquals((await runBusy(262)).failure?.sentence, undefined);
 });

@@ -2,9 +2,10 @@
 import { assertEquals } from "@std/assert";
 import { times } from "../../../support/times.ts";
 import { BusyFleet } from "./busy_fleet.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 function testFault(name: string, scenario: (fleet: BusyFleet) => Promise<void>): void {
-  Deno.test(`with a long timeout, ${name}`, async () => {
+  landingTest(`with a long timeout, ${name}`, async () => {
     for (let seed = 1; seed <= times(8, 2); seed++) {
       const fleet = new BusyFleet(seed, {
         size: 3,

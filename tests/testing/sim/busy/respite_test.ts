@@ -2,6 +2,7 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { times } from "../../../support/times.ts";
 import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 const OPTIONS: BusyOptions = {
   size: 3,
@@ -15,7 +16,7 @@ const OPTIONS: BusyOptions = {
 const STEPS_MS = [14_000, 2_000, 5_000];
 
 function testBesideSteps(name: string, scenario: (fleet: BusyFleet, stepMs: number) => Promise<void>): void {
-  Deno.test(`while the job blocks in every step, ${name}`, async () => {
+  landingTest(`while the job blocks in every step, ${name}`, async () => {
     for (let seed = 3; seed < 3 + times(9, 2); seed++) {
       const [fleet, stepMs] = [new BusyFleet(seed, OPTIONS), STEPS_MS[seed % STEPS_MS.length]];
       const failure = await fleet.run(async () => {

@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { wait } from "../../../../effects/runtime/clock/clock.ts";
 import type { StoreError } from "../../../../effects/runtime/replicate/mod.ts";
 import { BusyFleet, type BusyJob } from "./busy_fleet.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const DEFAULTS = { size: 3, electionMs: 1_000, heartbeatMs: 100, leaseEndsOnDisconnect: false, ephemeralMember: false };
 
@@ -41,7 +42,7 @@ function step(blockMs: number, waitMs = 0): FirstRun {
   };
 }
 
-describe("a step that outlasts its lease", () => {
+describe("a step that outlasts its lease", LANDING, () => {
   it("is saved while its node leads, and the abort names the block", async () => {
     for (const waitMs of [0, 2_000]) {
       const { error, found, reason } = await observe(step(650, waitMs));

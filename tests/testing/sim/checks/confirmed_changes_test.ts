@@ -2,11 +2,11 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, proposals, shortPlan } from "../setup.ts";
 
-longTest("without other faults, every membership change would survive its leader", async () => {
+releaseTest("without other faults, every membership change would survive its leader", async () => {
   const total = { excused: 0, verified: 0 };
   for (let seed = 1; seed <= times(20, 2); seed++) {
     const counts: (typeof total)[] = [];

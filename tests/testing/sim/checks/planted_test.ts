@@ -6,7 +6,7 @@ import type { Failure } from "../../../../effects/testing/sim/observe/outcome.ts
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { type Bug, counterApp, PLANTED } from "./planted_counters.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 
 /** The maximum number of runs allowed to find a bug. */
 const RUNS = 12;
@@ -36,13 +36,13 @@ async function firstFailure(app: ReturnType<typeof counterApp>, runs = RUNS): Pr
 
 for (const bug of Object.keys(PLANTED).filter((name): name is Bug => name in PLANTED)) {
   // A late copy shows only after many seeds.
-  (bug === "a snapshot is copied too late" ? longTest : Deno.test)(`detects that ${bug}`, async () => {
+  (bug === "a snapshot is copied too late" ? releaseTest : landingTest)(`detects that ${bug}`, async () => {
     const failure = await firstFailure(counterApp(PLANTED[bug]));
     assert(failure !== null, `${bug}, and nobody has noticed in ${RUNS} runs`);
     assert(FOUND_BY[bug].includes(failure.check), `${failure.check}: ${failure.sentence}`);
   });
 }
 
-longTest("a correct counter passes", async () => {
+releaseTest("a correct counter passes", async () => {
   assertEquals(await firstFailure(counterApp(), 3), null);
 });

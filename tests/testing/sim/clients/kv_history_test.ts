@@ -14,7 +14,7 @@ import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { bytes } from "../../../support/bytes.ts";
 import { right } from "../../../support/either.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 
 type KvOperation = ClientOperation<KvCommand, KvReply, KvQuery, KvAnswer>;
 
@@ -98,7 +98,7 @@ Deno.test("an undecided linearizability check is a failure", () => {
   assertEquals(sentence, "the linearizability check gave up after 1 steps (k)");
 });
 
-longTest("simulated histories are linearizable and can be exported", async () => {
+releaseTest("simulated histories are linearizable and can be exported", async () => {
   for (const durable of [false, true]) {
     const histories: (readonly Operation[])[] = [];
     for (const seed of [1, 2]) {

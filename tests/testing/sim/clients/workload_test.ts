@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
 import { FakeCluster, type PlantedBug } from "../checks/fake_cluster.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
 const FOUND_BY: Readonly<Record<PlantedBug, Judgement>> = {
   "applies a command with a key twice": "Exactly Once",
@@ -38,7 +39,7 @@ Deno.test("a correct cluster passes", async () => {
   assertEquals(workload.told?.(), { answered: operations.length, rejected: 0, unknown: 0 });
 });
 
-Deno.test("a seed determines the requests and their timing", async () => {
+landingTest("a seed determines the requests and their timing", async () => {
   const [once, again] = [await FakeCluster.of(null), await FakeCluster.of(null)];
   assertEquals(once.workload.operations, again.workload.operations);
 });

@@ -9,7 +9,7 @@ import type { Cause } from "../../../../effects/runtime/findings/finding.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { right } from "../../../support/either.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { FaultyCluster } from "../../../runtime/diagnosis/faulty_cluster.ts";
 import { times } from "../../../support/times.ts";
 
@@ -21,7 +21,7 @@ function answersOf(world: FaultyCluster): CollectedReports {
   };
 }
 
-longTest("a run without a fault is healthy at every moment, and has no finding", async () => {
+releaseTest("a run without a fault is healthy at every moment, and has no finding", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const size = 1 + seed % 5;
     const world = await FaultyCluster.started(size, seed);
@@ -95,7 +95,7 @@ async function experiment(
 }
 
 for (const [name, condition] of Object.entries(CONDITIONS)) {
-  longTest(`the headline and the tolerance are true with ${name}`, async () => {
+  releaseTest(`the headline and the tolerance are true with ${name}`, async () => {
     for (const size of [3, 5].slice(0, times(2, 1))) {
       const [claimed, leaderFirst] = await experiment(size, condition, [1, 2, 4]);
       const [, followerFirst] = await experiment(size, condition, [2, 1, 4]);
@@ -161,7 +161,7 @@ function assertTrueTimes(
 }
 
 for (const [name, { causes, inject, ms }] of Object.entries(REPEATED)) {
-  longTest(`repeated ${name} are reported with their number and times`, async () => {
+  releaseTest(`repeated ${name} are reported with their number and times`, async () => {
     for (let seed = 1; seed <= times(9, 2); seed++) {
       const [world, random] = [await FaultyCluster.started(3, seed), seededRandom(seed)];
       const { id } = await (seed % 2 === 0 ? world.cluster.leader() : world.cluster.follower());
@@ -186,7 +186,7 @@ for (const [name, { causes, inject, ms }] of Object.entries(REPEATED)) {
   });
 }
 
-longTest("a pause of both followers is a lost quorum, even if no request has waited", async () => {
+landingTest("a pause of both followers is a lost quorum, even if no request has waited", async () => {
   const world = new FaultyCluster(3);
   for (const id of [1, 2, 3]) await world.start(id);
   const leader = await world.cluster.leader();
@@ -201,7 +201,7 @@ longTest("a pause of both followers is a lost quorum, even if no request has wai
   await world.close();
 });
 
-longTest("a process that reports before it has noticed its own pause is not called disconnected", async () => {
+landingTest("a process that reports before it has noticed its own pause is not called disconnected", async () => {
   const world = await FaultyCluster.started(3);
   await world.pause((await world.cluster.follower()).id, 2_000);
   const causes = diagnoseCollected(answersOf(world)).map(({ cause }) => cause.type);

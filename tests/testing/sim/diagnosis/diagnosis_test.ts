@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
 import { type LastingFault, type Scenario, scenarioOf } from "../../../../effects/testing/sim/lasting/scenario.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { calmPlan, diagnosedRun, untruthsOf } from "./diagnosed_run.ts";
 import { type Truth, untruthsIn } from "./truth.ts";
@@ -39,13 +39,13 @@ async function assertTrueDiagnosis(plan: Plan, scenario: Scenario): Promise<void
 }
 
 for (const [name, [nodes, scenario]] of Object.entries(SCENARIOS)) {
-  longTest(
+  releaseTest(
     `the diagnosis is true of ${name}`,
     () => assertTrueDiagnosis(calmPlan(1, nodes), { ...QUIET, ...scenario }),
   );
 }
 
-longTest("the diagnosis is true of random lasting faults", async () => {
+releaseTest("the diagnosis is true of random lasting faults", async () => {
   for (let seed = 1; seed <= times(60, 4); seed++) {
     const plan = calmPlan(seed);
     const scenario = scenarioOf(plan) ?? QUIET;
@@ -54,7 +54,7 @@ longTest("the diagnosis is true of random lasting faults", async () => {
   }
 });
 
-longTest("heartbeat responses that wait for a stored promise neither shift a clock nor count as lost", async () => {
+releaseTest("heartbeat responses that wait for a stored promise neither shift a clock nor count as lost", async () => {
   for (const plan of [calmPlan(60), calmPlan(98)]) await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
 });
 
@@ -65,7 +65,7 @@ const HARD_SEEDS: Readonly<Record<string, readonly number[]>> = {
 };
 
 for (const [name, seeds] of Object.entries(HARD_SEEDS)) {
-  longTest(`the diagnosis is true of ${name}`, async () => {
+  releaseTest(`the diagnosis is true of ${name}`, async () => {
     for (const seed of seeds.slice(0, times(3, 1))) {
       const plan = calmPlan(seed);
       await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);

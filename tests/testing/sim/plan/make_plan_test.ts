@@ -7,7 +7,7 @@ import { PROFILE_NAMES, PROFILES } from "../../../../effects/testing/sim/plan/pr
 import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { addTallies, emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 import { counterApp, proposals, shortPlan } from "../setup.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 
 Deno.test("a plan depends only on its seed and options", () => {
   const options = { faults: PROFILES.chaos };
@@ -68,7 +68,7 @@ Deno.test("clock drift is capped when lease reads are enabled", () => {
   assertGreater(Math.max(...drifts), 0.5);
 });
 
-longTest("a plan still runs after events are removed", async () => {
+releaseTest("a plan still runs after events are removed", async () => {
   const plan = shortPlan(11, PROFILES.chaos, 15);
   assert(plan.events.length > 4, `there are only ${plan.events.length}`);
   const hashes = new Set<string>();
@@ -80,7 +80,7 @@ longTest("a plan still runs after events are removed", async () => {
   assertEquals(hashes.size, 4);
 });
 
-Deno.test("tallies add up", async () => {
+landingTest("tallies add up", async () => {
   const { tally } = await runPlan(counterApp, shortPlan(2, PROFILES.chaos, 5), { workload: proposals });
   assertEquals(addTallies(emptyTally(), tally), tally);
   const twice = addTallies(tally, tally);

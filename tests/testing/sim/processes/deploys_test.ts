@@ -3,7 +3,7 @@ import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.
 import { DATA_DIR, inspectDisk } from "../../../../effects/testing/sim/simulated_host/inspect.ts";
 import { loadMetadata } from "../../../../effects/runtime/node/state/metadata.ts";
 import { orThrow } from "../../../../effects/testing/sim/nemesis/disaster_recovery.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { type DeployPlan, runDeploys } from "./deploys.ts";
 import { Fleet } from "./fleet.ts";
@@ -11,7 +11,7 @@ import { Sweep } from "./sweep.ts";
 
 /** Runs a scenario on a store with a job. */
 function fleetTest(name: string, size: number, scenario: (fleet: Fleet) => Promise<void>, losesMajority = false): void {
-  longTest(name, async () => {
+  releaseTest(name, async () => {
     const fleet = new Fleet(1, { program: "store", cleanupMs: 0, maxDnsLagMs: 0 });
     fleet.replicas = fleet.expect = size;
     const failure = await fleet.run(() => scenario(fleet));
@@ -71,7 +71,7 @@ const PINNED: Record<string, Partial<DeployPlan> & { readonly seeds: readonly nu
 };
 
 for (const [name, { seeds, ...plan }] of Object.entries(PINNED)) {
-  longTest(name, async () => {
+  releaseTest(name, async () => {
     const sweep = new Sweep();
     for (const seed of seeds) sweep.add(seed, await runDeploys(seed, { ...PLAIN, ...plan }));
     assertEquals(sweep.failures, []);
@@ -79,7 +79,7 @@ for (const [name, { seeds, ...plan }] of Object.entries(PINNED)) {
   });
 }
 
-longTest("ephemeral members survive random deploys", async () => {
+releaseTest("ephemeral members survive random deploys", async () => {
   const sweep = await Sweep.of(times(20, 8), runDeploys);
   console.log(sweep.summary);
   assertEquals(sweep.failures, []);
@@ -143,7 +143,7 @@ fleetTest("a deploy that kills the old processes keeps the quorum", 3, async (fl
   assertEquals(fleet.voters.length, 3);
 });
 
-longTest("one more process finishes a rollout that has killed the old ones below expect", async () => {
+releaseTest("one more process finishes a rollout that has killed the old ones below expect", async () => {
   const fleet = new Fleet(1, { program: "store", cleanupMs: 0, maxDnsLagMs: 0 });
   const failure = await fleet.run(async () => {
     fleet.expect = 6;
@@ -206,7 +206,7 @@ fleetTest("data that is set aside does not grow with the number of restarts", 3,
   assertEquals(counts, counts.map(() => 1));
 });
 
-longTest("members, known peers and snapshots do not grow with the number of replacements", async () => {
+releaseTest("members, known peers and snapshots do not grow with the number of replacements", async () => {
   // A job has no state, so everything in its snapshot is raftfold's.
   const fleet = new Fleet(1, { program: "job", cleanupMs: 0, maxDnsLagMs: 0 });
   const replace = async (count: number) => {

@@ -1,5 +1,5 @@
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { type IncidentPlan, runIncidents } from "./incidents.ts";
 import { Sweep } from "./sweep.ts";
@@ -40,13 +40,13 @@ const PINNED: Record<string, Partial<IncidentPlan>> = {
 };
 
 for (const [name, plan] of Object.entries(PINNED)) {
-  longTest(name, async () => {
+  landingTest(name, async () => {
     const sweep = await Sweep.of(3, (seed) => runIncidents(seed, { ...PLAIN, ...plan }));
     assertEquals(sweep.failures, []);
   });
 }
 
-longTest("whole processes survive random starts and incidents", async () => {
+releaseTest("whole processes survive random starts and incidents", async () => {
   const sweep = await Sweep.of(times(60, 25), runIncidents);
   console.log(sweep.summary);
   assertEquals(sweep.failures, []);

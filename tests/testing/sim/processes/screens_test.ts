@@ -4,7 +4,7 @@ import type { NodeReport } from "../../../../effects/runtime/diagnosis/node_repo
 import { reportJson } from "../../../../effects/runtime/monitor/status.ts";
 import { statusText } from "../../../../effects/runtime/status/format.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { Fleet } from "./fleet.ts";
 
@@ -34,7 +34,7 @@ async function adviceOnDeadVoter(fleet: Fleet): Promise<string> {
   return advice;
 }
 
-longTest(
+landingTest(
   "a dead ephemeral voter beyond expect is left to the cluster, which removes it",
   () =>
     run(1, 3, async (fleet) => {
@@ -46,7 +46,7 @@ longTest(
     }),
 );
 
-longTest(
+landingTest(
   "a dead ephemeral voter within expect calls for a new process, which gets it removed",
   () =>
     run(1, 4, async (fleet) => {
@@ -59,37 +59,40 @@ longTest(
     }),
 );
 
-longTest("after the last voter is lost during a readmission, no screen presents former voters as current", async () => {
-  for (let seed = 1; seed <= times(60, 12); seed++) {
-    await run(seed, 3, async (fleet) => {
-      const { world } = fleet;
-      const [first, second, last] = world.shuffled(fleet.pods);
-      if (world.below(2) === 0) await Promise.all([fleet.close(first), fleet.close(second)]);
-      else await fleet.close(first).then(() => fleet.close(second));
-      for (const pod of [first, second]) {
-        fleet.resume(pod);
-        await world.sleep(world.below(world.pick([1, 100, 3_000])));
-      }
-      fleet.destroy(last);
-      await world.sleep(5_000);
-      const all = reportsOf(fleet);
-      for (const asked of all) {
-        for (const reports of [[asked], all]) {
-          const status = summarize(asked.id, { reports, unanswered: [] });
-          const former = status.members.filter(({ id, role }) =>
-            ["leader", "follower", "voter"].includes(role) && !fleet.voters.includes(id)
-          );
-          // Unless a report shows that a voter has left, the screen can only say that it may have.
-          const isKnown = former.some(({ id }) =>
-            reports.some((one) =>
-              one.id === id && one.forming?.state === "Rejoining" ||
-              one.members.length > 0 && !one.members.some((member) => member.id === id)
-            )
-          );
-          const isQualified = !isKnown && status.commit > 0 && status.problems[0]?.includes("may have left since");
-          assert(former.length === 0 || isQualified, `seed ${seed}: ${statusText(status)}`);
+releaseTest(
+  "after the last voter is lost during a readmission, no screen presents former voters as current",
+  async () => {
+    for (let seed = 1; seed <= times(60, 12); seed++) {
+      await run(seed, 3, async (fleet) => {
+        const { world } = fleet;
+        const [first, second, last] = world.shuffled(fleet.pods);
+        if (world.below(2) === 0) await Promise.all([fleet.close(first), fleet.close(second)]);
+        else await fleet.close(first).then(() => fleet.close(second));
+        for (const pod of [first, second]) {
+          fleet.resume(pod);
+          await world.sleep(world.below(world.pick([1, 100, 3_000])));
         }
-      }
-    });
-  }
-});
+        fleet.destroy(last);
+        await world.sleep(5_000);
+        const all = reportsOf(fleet);
+        for (const asked of all) {
+          for (const reports of [[asked], all]) {
+            const status = summarize(asked.id, { reports, unanswered: [] });
+            const former = status.members.filter(({ id, role }) =>
+              ["leader", "follower", "voter"].includes(role) && !fleet.voters.includes(id)
+            );
+            // Unless a report shows that a voter has left, the screen can only say that it may have.
+            const isKnown = former.some(({ id }) =>
+              reports.some((one) =>
+                one.id === id && one.forming?.state === "Rejoining" ||
+                one.members.length > 0 && !one.members.some((member) => member.id === id)
+              )
+            );
+            const isQualified = !isKnown && status.commit > 0 && status.problems[0]?.includes("may have left since");
+            assert(former.length === 0 || isQualified, `seed ${seed}: ${statusText(status)}`);
+          }
+        }
+      });
+    }
+  },
+);

@@ -3,6 +3,7 @@ import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/asser
 import { describe, it } from "@std/testing/bdd";
 import { JobCluster, MAX_LATENCY_MS, PROMISE_MS, type Setup } from "./job_cluster.ts";
 import { FAST_MOVE_MS } from "./run_seed.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 async function settled(setup: Setup = {}): Promise<JobCluster> {
   const cluster = new JobCluster([1, 2, 3].map(() => ({ leaseEndsOnDisconnect: true, ...setup })));
@@ -10,7 +11,7 @@ async function settled(setup: Setup = {}): Promise<JobCluster> {
 }
 
 describe("leaseEndsOnDisconnect", () => {
-  it("resumes the job and the writes after a kill within a few round trips", async () => {
+  it("resumes the job and the writes after a kill within a few round trips", LANDING, async () => {
     await using cluster = await settled();
     const written = cluster.timeWrite(cluster.followers[1]);
     assertLess(await cluster.timeMove(() => cluster.kill(cluster.runner)), FAST_MOVE_MS);
@@ -48,7 +49,7 @@ describe("leaseEndsOnDisconnect", () => {
     });
   }
 
-  it("is the only way for an unseen reset to make runs overlap", async () => {
+  it("is the only way for an unseen reset to make runs overlap", LANDING, async () => {
     for (const leaseEndsOnDisconnect of [undefined, true]) {
       await using cluster = await settled({ leaseEndsOnDisconnect });
       cluster.reset(cluster.runner, { peers: cluster.followers, direction: "both", seenBy: "peers", ms: 600 });

@@ -3,14 +3,14 @@ import { assertGreater } from "@std/assert";
 import { loadRelease } from "../../../compat/features/release.ts";
 import { RELEASES } from "../../../compat/releases.ts";
 import { tempDirectory } from "../../../support/directory.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { loadBuild } from "./build.ts";
 import { runSeed } from "./run_seed.ts";
 
 const OLD_VERSION = 7;
 
-longTest("jobs keep their guarantees under resets, whatever each member's lease and release", async (t) => {
+releaseTest("jobs keep their guarantees under resets, whatever each member's lease and release", async (t) => {
   const directory = tempDirectory();
   const { commit } = Object.values(RELEASES).find(({ clusterVersion }) => clusterVersion === OLD_VERSION)!;
   await loadRelease(commit, OLD_VERSION, directory);

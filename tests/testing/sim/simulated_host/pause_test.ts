@@ -3,8 +3,9 @@ import { assert, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { FaultyCluster } from "../../../runtime/diagnosis/faulty_cluster.ts";
 import { right } from "../../../support/either.ts";
+import { landingTest } from "../../../support/tiers.ts";
 
-Deno.test("a paused leader keeps leading unless an election has started", async () => {
+landingTest("a paused leader keeps leading unless an election has started", async () => {
   let followed = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const world = new FaultyCluster(3, seed);

@@ -2,7 +2,7 @@
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import type { LastingFault } from "../../../../effects/testing/sim/lasting/scenario.ts";
 import { table } from "../../../core/leadership/views.ts";
-import { longTest } from "../../../support/long.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { delaysChanges, excuseFor, type Injected } from "./limits.ts";
 import { runStrict, strictPlan } from "./run.ts";
 
@@ -81,7 +81,7 @@ Deno.test("of 500 seeds, at most 3 % omit a condition, and at most 3 % may run a
   assertLessOrEqual(mayRerun.length, 15);
 });
 
-longTest("at most two of the first twelve seeds need an excuse", async () => {
+releaseTest("at most two of the first twelve seeds need an excuse", async () => {
   const excused: string[] = [];
   for (const seed of seeds(12)) {
     const { excuses, failure } = await runStrict(strictPlan(seed));
@@ -91,7 +91,7 @@ longTest("at most two of the first twelve seeds need an excuse", async () => {
   assertLessOrEqual(excused.length, 2, excused.join("; "));
 });
 
-longTest("a member that is cut off from a preferred leader is counted as an excuse", async () => {
+landingTest("a member that is cut off from a preferred leader is counted as an excuse", async () => {
   const { excuses, failure } = await runStrict(strictPlan(26));
   assertEquals([failure, [...new Set(excuses)]], [null, ["preferredLeader"]]);
 });

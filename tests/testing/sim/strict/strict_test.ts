@@ -1,6 +1,6 @@
 // Incidents that the strict check has found. `deno task lasting` runs it on random scenarios.
 import { assertEquals } from "@std/assert";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { runStrict, strictPlan } from "./run.ts";
 import type { StrictScenario } from "./scenario.ts";
 
@@ -27,7 +27,7 @@ const INCIDENTS: Readonly<Record<string, Partial<StrictScenario>>> = {
 };
 
 for (const [name, incident] of Object.entries(INCIDENTS)) {
-  longTest(name, async () => {
+  releaseTest(name, async () => {
     const plan = {
       ...strictPlan(1, { ...QUIET, ...incident }),
       heartbeatMs: 100,
@@ -37,7 +37,7 @@ for (const [name, incident] of Object.entries(INCIDENTS)) {
   });
 }
 
-longTest("a preferred node that restarts quickly every few seconds does not get the job back", async () => {
+releaseTest("a preferred node that restarts quickly every few seconds does not get the job back", async () => {
   const plan = strictPlan(506);
   assertEquals([plan.scenario.faults[0].type, plan.scenario.preferred], ["flapping", "faulty"]);
   assertEquals((await runStrict(plan)).failure?.sentence, undefined);
@@ -49,7 +49,7 @@ const SEEDS = {
 };
 
 for (const [seed, name] of Object.entries(SEEDS)) {
-  longTest(name, async () => {
+  releaseTest(name, async () => {
     const plan = strictPlan(Number(seed));
     assertEquals(plan.scenario.faults[0].type, "bandwidth");
     assertEquals(
@@ -59,13 +59,13 @@ for (const [seed, name] of Object.entries(SEEDS)) {
   });
 }
 
-longTest("a loading member is not promoted in a moment in which a slow voter keeps up", async () => {
+releaseTest("a loading member is not promoted in a moment in which a slow voter keeps up", async () => {
   const plan = strictPlan(642);
   assertEquals([plan.scenario.faults[0].type, plan.scenario.operation.type], ["slowProcess", "join"]);
   assertEquals((await runStrict(plan)).failure?.sentence, undefined);
 });
 
-longTest("the job leaves a preferred leader whose lease a failed transfer has revoked", async () => {
+releaseTest("the job leaves a preferred leader whose lease a failed transfer has revoked", async () => {
   const plan = strictPlan(619);
   assertEquals([plan.scenario.faults[0].type, plan.scenario.preferred], ["loss", "faulty"]);
   assertEquals((await runStrict(plan)).failure?.sentence, undefined);

@@ -1,4 +1,0 @@
-// Simulated deployments catch every mutant of discovery.
-import { registerTests } from "./register.ts";
-
-registerTests("deployments");
