@@ -12,6 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { RivalSocket, SocketId } from "../../../core/leadership/holder.ts";
 import { inspect, usesFallbackLock } from "../platform/lock_file.ts";
 import { mayRead, mayUseSocket } from "../platform/permissions.ts";
+import { isConnectShortage } from "../platform/shortage.ts";
 import { randomName, systemRandom } from "../random/random.ts";
 import { fileId } from "./lock_poller.ts";
 
@@ -25,9 +26,6 @@ const MAX_ADDRESS_BYTES = 107;
 const MAX_REACHED = 16;
 
 const ACCEPT_RETRY_MS = 1_000;
-
-/** Errors of `connect` that come from this process's own shortage, and must not let a timer decide instead. */
-const SHORTAGES: readonly unknown[] = ["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS"];
 
 /** Whether the holder of the lock at `path` should listen on a socket. */
 export function needsSocket(path: string): boolean {
@@ -187,7 +185,7 @@ export class RivalSockets {
       });
       connection.on("error", (error) => {
         const { code } = Object(error);
-        if (SHORTAGES.includes(code)) reject(error);
+        if (isConnectShortage(error)) reject(error); // "unknown" would let the note's expiry decide
         // The queue of a blocked holder may be full.
         else resolve(code === "EAGAIN" ? "listening" : code === "ECONNREFUSED" ? "refused" : "unknown");
       });

@@ -8,16 +8,9 @@ import { DiskError } from "../disk/disk.ts";
 import { diskError } from "../disk/system_disk.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
-import {
-  acquireLock,
-  FlockFailure,
-  type HeldLock,
-  type LockProbe,
-  openLockProbe,
-  usesFallbackLock,
-} from "../platform/lock_file.ts";
+import { acquireLock, type HeldLock, type LockProbe, openLockProbe, usesFallbackLock } from "../platform/lock_file.ts";
+import { isShortage } from "../platform/shortage.ts";
 import { withoutWaitingForFiles } from "../platform/spare_files.ts";
-import { reasonOf } from "../problem.ts";
 import { createDirectory } from "../replicate/own_directory.ts";
 import { CHECK_MS, Hold } from "./hold.ts";
 import { HolderNote } from "./holder_note.ts";
@@ -35,16 +28,8 @@ const RETRY_MS = 250;
 /** An error that lasts this long ends the wait, unless it is a shortage. A deploy's `chown` or `mv` takes less. */
 const MAX_FAILING_MS = 10_000;
 
-/** How the runtimes and `describeFileError` report a lack of descriptors or memory. A failed start has no error code. */
-const SHORTAGE = /too many (files open|open files)|\b(EMFILE|ENFILE|ENOMEM|EAGAIN)\b|cannot allocate memory/i;
-
 /** Errors that a race with a deploy or a brief fault of the file system explains, rather than a wrong `dataDir`. */
 const PASSING = /no such file|no locks available|\b(EBUSY|EINTR|EIO|ENOLCK|ESTALE)\b|input\/output error/i;
-
-/** Whether the process lacked a resource that its load may free again. */
-export function isShortage(error: unknown): boolean {
-  return error instanceof FlockFailure || SHORTAGE.test(reasonOf(error));
-}
 
 /** Waits until this worker holds `directory`. Resolves with null if `signal` aborts first. Rejects after a lasting error. */
 export async function holdDirectory(

@@ -7,6 +7,7 @@ import type { Disk } from "../disk/disk.ts";
 import { limitRepeats } from "../logging/repeats.ts";
 import { errorLogger } from "../logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
+import { isShortage } from "../platform/shortage.ts";
 import { threadState } from "../platform/thread_state.ts";
 import { reasonOf } from "../problem.ts";
 import { LatestRun } from "../replicate/job.ts";
@@ -19,7 +20,7 @@ import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
 import { heldDisk } from "./held_disk.ts";
 import type { Hold } from "./hold.ts";
 import { isSecondJob, type JobCall, recordCall } from "./job_call.ts";
-import { holdDirectory, isShortage } from "./standby.ts";
+import { holdDirectory } from "./standby.ts";
 import { type JobSettings, jobSettings, type StartJobOptions } from "./start_job_options.ts";
 
 /**

@@ -9,6 +9,7 @@ import fs from "node:fs";
 import process from "node:process";
 import { reasonOf } from "../problem.ts";
 import { isInstance } from "../realm.ts";
+import { FlockFailure, isOutOfFiles, isReadShortage } from "./shortage.ts";
 
 /** The unlock function, or none if the lock is already held. */
 type Lock = Option<() => void>;
@@ -40,9 +41,6 @@ export interface HeldLock {
   readonly kinds: readonly KernelLock[];
   readonly release: () => void;
 }
-
-/** `flock` exists but gave no answer, for example at the limit of processes. Another process may hold the lock. */
-export class FlockFailure extends Error {}
 
 const WARNINGS = new Set<string>();
 
@@ -206,10 +204,6 @@ function codeOf(error: unknown): unknown {
   return isInstance(error, Error) && "code" in error ? error.code : undefined;
 }
 
-function isOutOfFiles(error: unknown): boolean {
-  return codeOf(error) === "EMFILE" || codeOf(error) === "ENFILE";
-}
-
 // ---- Fallback lock ----
 // Locking for systems without `flock`, such as distroless images. It combines two partial checks:
 //
@@ -269,7 +263,7 @@ export function inspect<A>(read: () => A): A | undefined {
   try {
     return read();
   } catch (error) {
-    if (isOutOfFiles(error) || codeOf(error) === "ENOMEM") throw error;
+    if (isReadShortage(error)) throw error;
     return undefined;
   }
 }

@@ -4,6 +4,7 @@ import { closeSync, openSync } from "node:fs";
 import process from "node:process";
 import { isMainThread } from "node:worker_threads";
 import { isInstance } from "../realm.ts";
+import { isOutOfFiles } from "./shortage.ts";
 
 /** Enough for new log segments, a snapshot that is written and one that is read, at two descriptors for each file. */
 const SPARE_COUNT = 16;
@@ -91,7 +92,7 @@ export function withoutWaitingForFiles<A>(operation: () => A): A {
 
 function maxRetriesOf(error: unknown): number {
   if (!isInstance(error, Error)) return 0;
-  if ("code" in error && (error.code === "EMFILE" || error.code === "ENFILE")) return MAX_RETRIES.outOfFiles;
+  if (isOutOfFiles(error)) return MAX_RETRIES.outOfFiles;
   // Deno omits SQLite's error code when a database cannot be opened.
   return error.message.startsWith("unable to open database file") ? MAX_RETRIES.sqlite : 0;
 }
