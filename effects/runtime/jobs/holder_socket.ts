@@ -137,7 +137,7 @@ export class RivalSockets {
     this.disconnect();
     return withAddresses(this.#directory, async (addressOf) => {
       // Bun reports a lack of descriptors as a refused connection. This call fails for that lack first.
-      const names = fs.readdirSync(this.#directory).filter((name) => SOCKET_NAME.test(name) && name !== own?.id.name);
+      const names = fs.readdirSync(this.#directory).filter((name) => name !== own?.id.name && this.#isSocket(name));
       const sockets: RivalSocket[] = [];
       for (const name of names) {
         const id = socketId(this.#directory, name);
@@ -174,6 +174,12 @@ export class RivalSockets {
   disconnect(): void {
     this.#connection?.destroy();
     this.#connection = undefined;
+  }
+
+  /** Any other file refuses connections too, so a user's file with such a name would be deleted as a dead socket. */
+  #isSocket(name: string): boolean {
+    return SOCKET_NAME.test(name) &&
+      fs.lstatSync(`${this.#directory}/${name}`, { throwIfNoEntry: false })?.isSocket() === true;
   }
 
   #connect(address: string | undefined): Promise<RivalSocket["state"]> {

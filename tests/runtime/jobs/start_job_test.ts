@@ -412,6 +412,25 @@ for (const noticed of Deno.build.os === "linux" ? ["before its next write", "wit
   });
 }
 
+for (const hasLackedFlock of Deno.build.os === "linux" ? [false, true] : []) {
+  test(`a holder keeps the files of users beside its lock${hasLackedFlock ? ", also where it has a socket" : ""}`, async () => {
+    const { directory, local, logged, runs, settle, work } = setUp();
+    const strays = [
+      ...["holder.bak", "holder.1", "holder.note.bak", "holder.note.1", "holder.db.bak", "holder-20270101.db"],
+      ...["holder.sock", "holder.202701011200.sock", "holder.0123456789ab.sock.bak"],
+    ];
+    fs.mkdirSync(directory);
+    for (const name of strays) fs.writeFileSync(`${directory}/${name}`, name);
+    if (hasLackedFlock) fs.writeFileSync(`${directory}/holder.db`, "");
+    for (const count of [1, 2]) {
+      const job = startJob(local, work("job"));
+      await runs(count);
+      await settle(job.close());
+    }
+    assertEquals([strays.map((name) => fs.readFileSync(`${directory}/${name}`, "utf8")), logged], [strays, []]);
+  });
+}
+
 // ---- Older directories ----
 
 const [DATE, HOUR_MS] = [Date.UTC(2030, 0), 3_600_000];
