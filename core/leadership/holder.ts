@@ -1,5 +1,6 @@
 // Who holds the directory of a job, where the workers of a machine may share no kernel lock. A worker that has taken
-// the locks available to it must still rule out the previous holder, by that holder's socket or by its note.
+// the locks available to it must still rule out the previous holder, by that holder's socket or by its note. A lock
+// may also succeed without excluding anyone, so the holder must in turn notice a successor.
 
 /** As long as a cluster waits for a silent leader. */
 const EXPIRY_MS = 30_000;
@@ -50,7 +51,7 @@ export function noteExpiryMs(
 ): number {
   if (hasLiveRival(sockets)) return Infinity;
   if (previous === null) return EXPIRY_WITHOUT_LOCKS_MS;
-  if (previous.isVisible || own.some((kind) => previous.kinds.includes(kind))) return 0;
+  if (previous.isVisible || sharesLock(own, previous)) return 0;
   if (sockets.some((socket) => provesDeath(socket, previous))) return 0;
   return own.length + previous.kinds.length === 0 ? EXPIRY_WITHOUT_LOCKS_MS : EXPIRY_MS;
 }
@@ -62,16 +63,52 @@ function provesDeath({ name, origin, state, wasReached }: RivalSocket, { socket 
   return wasReached || (origin !== undefined && origin === socket.origin);
 }
 
-/** What a holder finds when it looks at the note. */
-export interface NoteView {
+/** What a holder finds when it looks at the note and the lock file. */
+export interface HoldView {
+  /** A copy of the holder's note counts as its own. */
   readonly note: "own" | "foreign" | "missing";
   /** False if the disk had no room for the holder's note. */
   readonly hasWrittenNote: boolean;
-  /** Whether any worker has used the lock's fallback. Otherwise the kernel lock excludes every worker. */
+  /** Whether any worker has used the lock's fallback. Only then do other workers rely on the note. */
   readonly usesFallback: boolean;
+  /** Whether the lock file has been written to since this holder's takeover, as each later takeover does. */
+  readonly isLockRewritten: boolean;
+  /** The kinds of kernel lock that this holder has. */
+  readonly kinds: readonly string[];
+  /** The writer of a foreign note, if the lock file has its process id too. */
+  readonly successor?: Successor;
 }
 
-/** Whether a holder must stop writing. A missing note counts, because a successor removes its own when it closes. */
-export function isDisplaced({ hasWrittenNote, note, usesFallback }: NoteView): boolean {
-  return usesFallback && (note === "foreign" || (note === "missing" && hasWrittenNote));
+export interface Successor {
+  /** The kinds of kernel lock that it has taken. */
+  readonly kinds: readonly string[];
+  /** Whether `/proc` shows its process, but not its open lock file, as with a second mount of the directory. */
+  readonly escapesFallback: boolean;
+}
+
+export type Standing =
+  | "Holder"
+  /** Another worker may have written to the directory. This one must stop, and then stands by. */
+  | "Displaced"
+  /**
+   * The same, but the lock has failed to exclude that worker. It would not exclude this one either, so the two would
+   * displace each other in turn. This one must not compete again.
+   */
+  | "Superseded";
+
+/**
+ * A note can be restored, copied or deleted by accident, and a lock file can be touched. Only a takeover does both, so
+ * neither alone stops a holder, unless other workers rely on its note.
+ */
+export function standingOf(view: HoldView): Standing {
+  const { hasWrittenNote, isLockRewritten, kinds, note, successor, usesFallback } = view;
+  // A missing note counts, because a successor removes its own when it closes.
+  const hasLostNote = note === "foreign" || (note === "missing" && hasWrittenNote);
+  if (!hasLostNote || !(isLockRewritten || usesFallback)) return "Holder";
+  if (!isLockRewritten || successor === undefined) return "Displaced";
+  return successor.escapesFallback || sharesLock(kinds, successor) ? "Superseded" : "Displaced";
+}
+
+function sharesLock(own: readonly string[], other: Pick<Successor, "kinds">): boolean {
+  return own.some((kind) => other.kinds.includes(kind));
 }

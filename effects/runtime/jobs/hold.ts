@@ -5,6 +5,7 @@
 // may have the last copy. This one asks whether the lock still excludes other workers, and must stop the job if it does
 // not. It also has to work while no node runs, as when the holder waits for its cluster.
 import * as O from "fp-ts/lib/Option.js";
+import type { Standing } from "../../../core/leadership/holder.ts";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import type { HeldLock } from "../platform/lock_file.ts";
 import { holdSpareFiles } from "../platform/spare_files.ts";
@@ -35,7 +36,7 @@ export class Hold {
   #cancelTick: Cancel;
   #socket: HolderSocket | undefined;
   #isOpeningSocket = false;
-  #isDisplaced = false;
+  #standing: Standing = "Holder";
   #isReleased = false;
 
   constructor(takeover: Takeover, clock: Clock) {
@@ -62,8 +63,16 @@ export class Hold {
 
   /** Whether another worker may have written to this directory. It calls no listener, so it is safe within a write. */
   isDisplaced(): boolean {
+    if (this.#standing !== "Holder") return true;
+    const standing = this.#takeover.note.standing();
     // The note in a new directory says nothing about the files that this worker has open.
-    return this.#isDisplaced ||= this.#takeover.note.isDisplaced() && !this.#isReplaced();
+    if (standing !== "Holder" && !this.#isReplaced()) this.#standing = standing;
+    return this.#standing !== "Holder";
+  }
+
+  /** Whether the lock has failed to exclude the worker that has displaced this one. */
+  get isSuperseded(): boolean {
+    return this.#standing === "Superseded";
   }
 
   release(): void {

@@ -3,35 +3,55 @@
 //
 // Each holder on Linux keeps a note beside the lock, and renews it once any worker has used the fallback. A killed holder
 // leaves its note behind. The socket that the note names can prove that death, and otherwise the note expires. A holder
-// that was only blocked then finds its note replaced.
+// that was only blocked then finds its note replaced. So does a holder whose lock has failed to exclude another worker.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import fs from "node:fs";
 import process from "node:process";
 import {
-  isDisplaced,
+  type HoldView,
   noteExpiryMs,
-  type NoteView,
   type RivalSocket,
   type SocketId,
+  type Standing,
+  standingOf,
+  type Successor,
 } from "../../../core/leadership/holder.ts";
 import type { Clock } from "../clock/clock.ts";
 import { spaceLimitOf } from "../input/no_space.ts";
-import { inspect, type KernelLock, usesFallbackLock } from "../platform/lock_file.ts";
+import { descriptorsOf, inspect, type KernelLock, usesFallbackLock } from "../platform/lock_file.ts";
 import { mayRead, maySignal } from "../platform/permissions.ts";
+import { withoutWaitingForFiles, withSpareFiles } from "../platform/spare_files.ts";
+import { randomName, systemRandom } from "../random/random.ts";
 
 const NOTE = t.intersection([
   t.type({ pid: t.number, pidNamespace: t.string, kinds: t.readonlyArray(t.string) }),
-  t.partial({ socket: t.intersection([t.type({ name: t.string }), t.partial({ origin: t.string })]) }),
+  t.partial({
+    // Workers in different containers can have equal notes otherwise. Releases up to 0.10.0 write none.
+    id: t.string,
+    socket: t.intersection([t.type({ name: t.string }), t.partial({ origin: t.string })]),
+  }),
 ]);
 
+type Note = t.TypeOf<typeof NOTE>;
+
 const IS_LINUX = process.platform === "linux";
+
+/** How far a new holder sets the lock file's time back, in seconds. The minimum exceeds any file system's resolution. */
+const BACKDATING = { min: 5, max: 3_600 };
 
 /** This process's note. It stays open, so that no successor's note can get the same inode. */
 interface OwnNote {
   readonly file: number;
-  readonly kinds: readonly KernelLock[];
+  readonly inode: number;
+  readonly id: string;
+}
+
+/** Whose note is in the directory, and the content of a foreign one, if it is readable. */
+interface Look {
+  readonly note: HoldView["note"];
+  readonly content?: Note;
 }
 
 export class HolderNote {
@@ -41,6 +61,9 @@ export class HolderNote {
   /** The modification time of another holder's note, and since when it has had it. The wall clock may jump. */
   #seen = { modifiedAt: NaN, since: 0 };
   #own: OwnNote | undefined;
+  #kinds: readonly KernelLock[] = [];
+  /** The lock file's modification time after this holder's takeover. */
+  #lockModifiedAt: number | undefined;
 
   constructor(lock: string, clock: Clock) {
     this.#lock = lock;
@@ -59,10 +82,12 @@ export class HolderNote {
     const previous = this.#stateOfPrevious(kinds, rivals);
     if (previous === "valid") return false;
     if (previous === "expired") fs.unlinkSync(this.#path);
+    this.#kinds = kinds;
     try {
       // The directory's owner must be able to read what a worker that ran as root has left.
-      this.#own = { file: fs.openSync(this.#path, "wx", 0o644), kinds };
-      fs.writeFileSync(this.#own.file, noteText(kinds, socket));
+      const file = fs.openSync(this.#path, "wx", 0o644);
+      this.#own = { file, id: randomName(systemRandom, 6), inode: inodeOf(file) };
+      fs.writeFileSync(file, noteText(this.#own.id, kinds, socket));
     } catch (error) {
       // On a full disk, the storage may still run on the space that it has reserved.
       if (spaceLimitOf(error) !== null) return true;
@@ -73,26 +98,52 @@ export class HolderNote {
     return true;
   }
 
+  /**
+   * Call after `claim`, once the lock file has this process's id. Returns false if another worker has claimed the note
+   * meanwhile. Any later successor changes the lock file's time, by which `standing` distinguishes it from a stale note.
+   */
+  confirm(): boolean {
+    if (!IS_LINUX) return true;
+    // Two writes in quick succession can get the same time, unless the first one's is moved.
+    const seconds = Date.now() / 1_000 - BACKDATING.min - systemRandom.next() * BACKDATING.max;
+    O.tryCatch(() => fs.utimesSync(this.#lock, seconds, seconds));
+    this.#lockModifiedAt = O.toUndefined(O.tryCatch(() => fs.statSync(this.#lock).mtimeMs));
+    const isLost = this.#own !== undefined &&
+      O.exists(({ note }: Look) => note !== "own")(O.tryCatch(() => this.#look()));
+    if (isLost) this.close();
+    return !isLost;
+  }
+
   /** Names a socket that was opened after `claim`. If that fails, the holder's death is only noticed later. */
   nameSocket(socket: SocketId): void {
     const own = this.#own;
     if (own === undefined) return;
     O.tryCatch(() => {
       // Writing in place cannot replace a successor's note. Deno ignores the position of a string.
-      const bytes = new TextEncoder().encode(noteText(own.kinds, socket));
+      const bytes = new TextEncoder().encode(noteText(own.id, this.#kinds, socket));
       fs.writeSync(own.file, bytes, 0, bytes.length, 0);
       fs.ftruncateSync(own.file, bytes.length);
     });
   }
 
-  /** Whether another worker may have taken the directory since `claim`. It needs no free descriptor. */
-  isDisplaced(): boolean {
+  /** Whether another worker has taken the directory since `claim`. It needs no free descriptor. */
+  standing(): Standing {
+    if (!IS_LINUX) return "Holder";
     try {
-      const hasWrittenNote = this.#own !== undefined;
-      return IS_LINUX &&
-        isDisplaced({ hasWrittenNote, note: this.#look(), usesFallback: usesFallbackLock(this.#lock) });
+      // A successor writes its note first, so the lock file must be examined first.
+      const modifiedAt = fs.statSync(this.#lock, { throwIfNoEntry: false })?.mtimeMs;
+      const isLockRewritten = this.#lockModifiedAt !== undefined && modifiedAt !== this.#lockModifiedAt;
+      const { content, note } = this.#look();
+      return standingOf({
+        note,
+        hasWrittenNote: this.#own !== undefined,
+        usesFallback: usesFallbackLock(this.#lock),
+        isLockRewritten,
+        kinds: this.#kinds,
+        successor: content && O.toUndefined(O.tryCatch(() => this.#asSuccessor(content))),
+      });
     } catch {
-      return false; // An error says nothing about the note, and the storage reports a failing disk.
+      return "Holder"; // An error says nothing about the note, and the storage reports a failing disk.
     }
   }
 
@@ -113,13 +164,21 @@ export class HolderNote {
     O.tryCatch(() => own && fs.closeSync(own.file));
   }
 
-  #look(): NoteView["note"] {
-    const named = fs.statSync(this.#path, { throwIfNoEntry: false });
-    if (named === undefined) return "missing";
-    if (this.#own === undefined) return "foreign";
-    // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
-    const own = fs.fstatSync(this.#own.file);
-    return own.nlink === 0 && own.ino !== named.ino ? "foreign" : "own";
+  /** A successor creates a new file, so a note that was overwritten in place is still this holder's. */
+  #look(): Look {
+    const inode = fs.statSync(this.#path, { throwIfNoEntry: false })?.ino;
+    if (inode === undefined) return { note: "missing" };
+    if (inode === this.#own?.inode) return { note: "own" };
+    // The file may be a copy, and some file systems renumber their inodes.
+    const content = O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(this.#path))));
+    return this.#own !== undefined && content?.id === this.#own.id ? { note: "own" } : { note: "foreign", content };
+  }
+
+  #asSuccessor(note: Note): Successor | undefined {
+    const { kinds, pid } = note;
+    if (Number(readWithSpare(this.#lock)) !== pid) return undefined;
+    const isShown = isInThisContainer(note) && inspect(() => fs.readlinkSync(`/proc/${pid}/cwd`)) !== undefined;
+    return { kinds, escapesFallback: isShown && descriptorsOf(pid, fs.realpathSync(this.#lock)).length === 0 };
   }
 
   #stateOfPrevious(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): "none" | "valid" | "expired" {
@@ -132,17 +191,38 @@ export class HolderNote {
 
   #expiryMs(own: readonly KernelLock[], rivals: readonly RivalSocket[]): number {
     if (!usesFallbackLock(this.#lock)) return 0;
-    const text = fs.readFileSync(this.#path, "utf8");
-    const note = E.flatMap(E.tryCatch((): unknown => JSON.parse(text), String), NOTE.decode);
-    if (E.isLeft(note)) return noteExpiryMs(own, null, rivals);
-    const { kinds, pid, pidNamespace: namespace, socket } = note.right;
-    const isVisible = namespace !== "" && namespace === pidNamespace() && isInspectable(pid);
-    return noteExpiryMs(own, { kinds, isVisible, socket }, rivals);
+    const note = parseNote(fs.readFileSync(this.#path, "utf8"));
+    if (note === undefined) return noteExpiryMs(own, null, rivals);
+    const { kinds, pid, socket } = note;
+    return noteExpiryMs(own, { kinds, isVisible: isInThisContainer(note) && isInspectable(pid), socket }, rivals);
   }
 }
 
-function noteText(kinds: readonly KernelLock[], socket: SocketId | undefined): string {
-  return JSON.stringify({ pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
+function noteText(id: string, kinds: readonly KernelLock[], socket: SocketId | undefined): string {
+  return JSON.stringify({ id, pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
+}
+
+function parseNote(text: string): Note | undefined {
+  return O.toUndefined(O.fromEither(E.flatMap(E.tryCatch((): unknown => JSON.parse(text), String), NOTE.decode)));
+}
+
+/** A holder has spare descriptors, and must not block while it waits for another. */
+function readWithSpare(path: string): string {
+  return withoutWaitingForFiles(() => withSpareFiles(() => fs.readFileSync(path, "utf8")));
+}
+
+/** Closes the file if that fails. */
+function inodeOf(file: number): number {
+  try {
+    return fs.fstatSync(file).ino;
+  } catch (error) {
+    fs.closeSync(file);
+    throw error;
+  }
+}
+
+function isInThisContainer({ pidNamespace: namespace }: Note): boolean {
+  return namespace !== "" && namespace === pidNamespace();
 }
 
 /** Empty if it is unknown. */

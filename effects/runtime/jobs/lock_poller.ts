@@ -1,6 +1,6 @@
 // Polls a file lock cheaply. In Node and Bun on Linux, each attempt starts a process or searches all of `/proc`. So the
-// holder writes its process id into the file, and no attempt is made while that process still has the file open. The id
-// only saves attempts: the lock alone decides who holds it.
+// holder writes its process id into the file, and no attempt is made while that process still has the file open. To a
+// standby, the id only saves attempts: it never shows that the lock is free.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
@@ -42,7 +42,7 @@ export class LockPoller {
     this.#isAttemptCostly = isAttemptCostly;
   }
 
-  /** Call after taking the lock. */
+  /** Call after claiming the note, and before writing to the log. By this write, an earlier holder notices the takeover. */
   announce(): void {
     if (IS_LINUX) O.tryCatch(() => fs.writeFileSync(this.#path, `${process.pid}\n`));
   }

@@ -145,8 +145,9 @@ class Standby {
     try {
       const rivals = hasSockets ? await this.#rivals.probe(socket) : [];
       if (hasLiveRival(rivals) || fileId(path) !== id || !note.claim(lock.kinds, rivals, socket?.id)) return undefined;
-      this.#rivals.removeDead();
       this.#poller.announce();
+      if (!note.confirm()) return undefined;
+      this.#rivals.removeDead();
       return hold = new Hold({ directory, id, lock, note, path, socket }, this.#clock);
     } finally {
       if (hold === undefined) socket?.close();

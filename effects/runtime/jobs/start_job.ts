@@ -115,6 +115,9 @@ const SHORTAGE_PAUSE_MS = 2_500;
 /** A reload waits this long for the replaced run. A job that ends in an endless wait would otherwise never run again. */
 const MAX_RELOAD_WAIT_MS = 60_000;
 
+/** How often a worker that no longer competes repeats the reason. */
+const REMINDER_MS = 600_000;
+
 /** Stands by, and runs a member while it holds the directory. */
 class JobWorker {
   readonly closing: AbortController = new AbortController();
@@ -147,6 +150,7 @@ class JobWorker {
         hold.lost.addEventListener("abort", () => logger.log("error", this.#describeLoss(hold), { dataDir }));
         try {
           await this.#serve(hold).finally(() => hold.release());
+          if (hold.isSuperseded) return await this.#retire();
           if (!hold.lost.aborted) return;
         } catch (error) {
           if (!isShortage(error)) throw error;
@@ -178,7 +182,21 @@ class JobWorker {
     over.abort();
   }
 
+  /**
+   * Waits for `close`. If `stopped` rejected instead, a process manager would restart this worker, which would then
+   * displace its successor, and so on without end.
+   */
+  async #retire(): Promise<void> {
+    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    const { signal } = this.closing;
+    while (!signal.aborted) {
+      await wait(REMINDER_MS, clock, signal);
+      if (!signal.aborted) logger.log("error", SUPERSEDED, { dataDir });
+    }
+  }
+
   #describeLoss(hold: Hold): string {
+    if (hold.isSuperseded) return SUPERSEDED;
     if (hold.isDisplaced()) return DISPLACED;
     const isAlone = this.#settings.local !== undefined || this.member?.node.status().members.length === 1;
     return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
@@ -246,8 +264,13 @@ const MEMBER_LOST_DATA =
   `directory on every machine, and start them again. ${DATA_DIR_REMEDY}`;
 
 const DISPLACED = "Another worker has taken over the job's directory while this one was blocked or paused, or " +
-  "holder.note was deleted. The job stops here, and this worker stands by. Install `flock` for every worker, so that " +
-  "a blocked holder keeps its job.";
+  "holder.note was deleted. The job stops here, and this worker stands by. Install `flock` for every worker, and " +
+  "keep the directory on a local disk, so that a blocked holder keeps its job.";
+
+const SUPERSEDED = "Another worker has taken over the job's directory although this one held the lock, so file locks " +
+  "do not exclude workers on this file system. This worker does not run the job again until it is restarted. Move " +
+  "dataDir to a local disk or a named volume, or give each container its own directory and use `cluster`. See " +
+  "docs/reference/start-job.md#file-systems-whose-locks-do-not-exclude.";
 
 const SECOND_JOB =
   "startJob was called for a second job with the same directory, which stops the first job. Run both " +

@@ -1,5 +1,5 @@
 // When a local worker may replace the previous holder of a job, and when a holder must stop.
-import { hasLiveRival, isDisplaced, noteExpiryMs, type RivalSocket } from "../../../core/leadership/holder.ts";
+import { hasLiveRival, noteExpiryMs, type RivalSocket, standingOf } from "../../../core/leadership/holder.ts";
 import { table } from "./views.ts";
 
 const hidden = (...kinds: string[]) => ({ kinds, isVisible: false });
@@ -42,13 +42,47 @@ table("whether another worker has the directory", hasLiveRival, [
   ["one listens", [socket("a", "refused"), socket("b", "listening")], true],
 ]);
 
-const HOLDER = { hasWrittenNote: true, usesFallback: true };
+const HOLDER = { hasWrittenNote: true, isLockRewritten: false, kinds: ["native"], usesFallback: false };
+const successor = (...kinds: string[]) => ({ kinds, escapesFallback: false });
+const TAKEOVER = { ...HOLDER, isLockRewritten: true, note: "foreign", successor: successor("native") } as const;
 
-table("whether a holder is displaced", isDisplaced, [
-  ["its own note", { ...HOLDER, note: "own" }, false],
-  ["a successor's note", { ...HOLDER, note: "foreign" }, true],
-  ["a successor has come and gone", { ...HOLDER, note: "missing" }, true],
-  ["the disk had no room for a note", { ...HOLDER, hasWrittenNote: false, note: "missing" }, false],
-  ["a successor has found room", { ...HOLDER, hasWrittenNote: false, note: "foreign" }, true],
-  ["the note was deleted beside a kernel lock", { ...HOLDER, note: "missing", usesFallback: false }, false],
+table("the standing of a holder with a kernel lock", standingOf, [
+  ["its own note", { ...HOLDER, note: "own" }, "Holder"],
+  ["the lock file was touched", { ...HOLDER, isLockRewritten: true, note: "own" }, "Holder"],
+  ["the note was deleted", { ...HOLDER, note: "missing" }, "Holder"],
+  ["a stale note", { ...HOLDER, note: "foreign" }, "Holder"],
+  ["a stale note with the same process id", { ...TAKEOVER, isLockRewritten: false }, "Holder"],
+  ["a successor has the same lock", TAKEOVER, "Superseded"],
+  ["the same, and the disk had no room for a note", { ...TAKEOVER, hasWrittenNote: false }, "Superseded"],
+  ["the note and the lock file name different processes", { ...TAKEOVER, successor: undefined }, "Displaced"],
+  ["a successor has come and gone", { ...HOLDER, isLockRewritten: true, note: "missing" }, "Displaced"],
+  [
+    "the lock file was touched, and the disk had no room for a note",
+    { ...HOLDER, hasWrittenNote: false, isLockRewritten: true, note: "missing" },
+    "Holder",
+  ],
+]);
+
+const FALLBACK = { ...HOLDER, kinds: ["sqlite"], usesFallback: true };
+const FALLBACK_TAKEOVER = { ...TAKEOVER, ...FALLBACK, isLockRewritten: true };
+
+table("the standing of a holder once a worker has lacked flock", standingOf, [
+  ["its own note", { ...FALLBACK, note: "own" }, "Holder"],
+  ["another note", { ...FALLBACK, note: "foreign" }, "Displaced"],
+  [
+    "a stale note with the same process id",
+    { ...FALLBACK, note: "foreign", successor: successor("sqlite") },
+    "Displaced",
+  ],
+  ["the note is gone", { ...FALLBACK, note: "missing" }, "Displaced"],
+  ["the disk had no room for a note", { ...FALLBACK, hasWrittenNote: false, note: "missing" }, "Holder"],
+  ["a successor has found room", { ...FALLBACK, hasWrittenNote: false, note: "foreign" }, "Displaced"],
+  ["a successor with another lock has let the note expire", FALLBACK_TAKEOVER, "Displaced"],
+  ["the same without any lock", { ...FALLBACK_TAKEOVER, kinds: [], successor: successor() }, "Displaced"],
+  ["a successor has the same lock", { ...FALLBACK_TAKEOVER, successor: successor("native", "sqlite") }, "Superseded"],
+  [
+    "a successor has the lock file open under another path",
+    { ...FALLBACK_TAKEOVER, kinds: [], successor: { kinds: [], escapesFallback: true } },
+    "Superseded",
+  ],
 ]);

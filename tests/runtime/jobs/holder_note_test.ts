@@ -67,12 +67,34 @@ test("a holder notices a successor, also after that has closed", async () => {
   const { clock, lock, note } = setUp(["native"]);
   const successor = new HolderNote(lock, clock);
   note.claim(["native"]);
-  assertEquals(note.isDisplaced(), false);
+  assertEquals(note.standing(), "Holder");
   while (!successor.claim([])) await clock.advance(10_000);
-  assertEquals([note.isDisplaced(), successor.isDisplaced()], [true, false]);
+  assertEquals([note.standing(), successor.standing()], ["Displaced", "Holder"]);
   successor.remove();
-  assertEquals(note.isDisplaced(), true);
+  assertEquals(note.standing(), "Displaced");
   for (const one of [note, successor]) one.close();
+});
+
+test("of two workers that claim the note at once, only the later one confirms it", () => {
+  const [clock, lock] = [new SimulatedClock(), `${tempDirectory()}/holder`];
+  const notes = [new HolderNote(lock, clock), new HolderNote(lock, clock)];
+  for (const note of notes) note.claim(["native"]);
+  Deno.writeTextFileSync(lock, `${process.pid}\n`);
+  assertEquals(notes.toReversed().map((note) => note.confirm()), [true, false]);
+  assertEquals(notes[1].standing(), "Holder");
+  for (const note of notes) note.close();
+});
+
+test("a holder notices a successor with its own process id that follows at once", () => {
+  const [clock, lock] = [new SimulatedClock(), `${tempDirectory()}/holder`];
+  const notes = Array.from({ length: 10 }, () => new HolderNote(lock, clock));
+  for (const [i, note] of notes.entries()) {
+    note.claim(["native"]);
+    Deno.writeTextFileSync(lock, `${process.pid}\n`);
+    if (i > 0) assertEquals(notes[i - 1].standing(), "Superseded");
+    note.confirm();
+  }
+  for (const note of notes) note.close();
 });
 
 const testWithSignals = Deno.build.os === "linux" ? testsThatNeed("read", "write", "run") : Deno.test.ignore;

@@ -391,26 +391,129 @@ landingTest("a failed member keeps the lock until its run has returned", async (
 for (const noticed of Deno.build.os === "linux" ? ["before its next write", "within a second"] : []) {
   landingTest(`a displaced holder stops ${noticed}, changes no file, says why and stands by`, async () => {
     const { clock, directory, events, local, logged, runs, settle, work } = setUp();
-    const contents = () =>
-      fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
     const job = startJob(local, work("job"));
     await runs(1);
     // What a worker without locks does in another container once the note has expired.
     fs.writeFileSync(`${directory}/holder.db`, "");
     fs.unlinkSync(`${directory}/holder.note`);
     fs.writeFileSync(`${directory}/holder.note`, JSON.stringify({ kinds: [], pid: 1, pidNamespace: "another" }));
-    const before = contents();
+    const before = contentsOf(directory);
     if (noticed === "within a second") await clock.advance(1_000);
     else void job.node?.changeMembers({ add: new Map([[2, "b:1"]]) });
     await settle(waitFor("the member's end", () => job.node === undefined));
     assertEquals(events, ["job runs", "job returns"]);
-    assertEquals(contents(), before);
+    assertEquals(contentsOf(directory), before);
     assertStringIncludes(logged.join(), "Another worker has taken over");
     fs.unlinkSync(`${directory}/holder.note`);
     await runs(2);
     await settle(job.close());
   });
 }
+
+// ---- A lock that does not exclude ----
+
+type Takeover = (directory: string, clock: Clock) => Promise<{ release(): void } | null>;
+
+/** Takes the directory from a live holder, as a worker does whose lock does not meet the holder's. */
+const TAKEOVERS: Readonly<Record<string, Takeover>> = {
+  "this release": async (directory, clock) => {
+    using _ = stub(Deno.FsFile.prototype, "tryLockSync", () => true);
+    return await holdDirectory(directory, clock, new AbortController().signal);
+  },
+  "0.10.0 with the same process id": (directory) => {
+    const note = `${directory}/holder.note`;
+    fs.rmSync(note, { force: true });
+    fs.writeFileSync(note, JSON.stringify({ pid: Deno.pid, pidNamespace: "", kinds: ["native"] }));
+    fs.writeFileSync(`${directory}/holder`, `${Deno.pid}\n`);
+    return Promise.resolve({ release: () => fs.unlinkSync(note) });
+  },
+};
+
+function contentsOf(directory: string): readonly unknown[] {
+  return fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
+}
+
+const testOnLinux = Deno.build.os === "linux" ? test : Deno.test.ignore;
+
+for (const [release, takeOver] of Object.entries(TAKEOVERS)) {
+  for (const noticed of ["before its next write", "within a second", "although its note was deleted earlier"]) {
+    testOnLinux(`beside a second holder of ${release}, the first stops ${noticed}, and for good`, async () => {
+      const { clock, directory, events, local, logged, runs, settle, work } = setUp();
+      const job = startJob(local, work("job"));
+      let hasStopped = false;
+      void job.stopped.then(() => hasStopped = true);
+      await runs(1);
+      if (noticed.includes("deleted")) fs.unlinkSync(`${directory}/holder.note`);
+      await clock.advance(1_000);
+      const successor = await takeOver(directory, clock);
+      const before = contentsOf(directory);
+      if (noticed.includes("write")) void job.node?.changeMembers({ add: new Map([[2, "b:1"]]) });
+      else await clock.advance(1_100).then(() => assertEquals(events, ["job runs", "job returns"]));
+      await settle(waitFor("the member's end", () => job.node === undefined));
+      assertEquals(contentsOf(directory), before);
+      const reports = (): number => logged.filter((line) => line.includes("locks do not exclude")).length;
+      assertEquals(reports(), 1);
+      successor?.release();
+      await clock.advance(660_000);
+      assertEquals([events, hasStopped, reports()], [["job runs", "job returns"], false, 2]);
+      assertEquals(existsSync(`${directory}/holder.note`), false);
+      await job.close();
+      await job.stopped;
+    });
+  }
+}
+
+testOnLinux("a holder whose successor has come and gone reads the directory again, and continues", async () => {
+  const { clock, directory, events, fences, local, runs, settle, work } = setUp();
+  const job = startJob(local, work("job"));
+  await runs(1);
+  (await TAKEOVERS["this release"](directory, clock))?.release();
+  await runs(2);
+  assertEquals(events, ["job runs", "job returns", "job runs"]);
+  assertGreater(fences[1], fences[0]);
+  await settle(job.close());
+});
+
+function replaceFile(path: string, text: string): void {
+  fs.writeFileSync(`${path}.new`, text);
+  fs.renameSync(`${path}.new`, path);
+}
+
+const touch = (path: string): void => fs.utimesSync(path, new Date(), new Date());
+
+/** What backups, cleanups and synchronizers do to a note. `stale` is the note of an earlier holder. */
+const ACCIDENTS: Readonly<Record<string, (note: string, lock: string, stale: string) => void>> = {
+  "deleted": (note) => fs.unlinkSync(note),
+  "replaced by a stale one": (note, _, stale) => replaceFile(note, stale),
+  "replaced by other text": (note) => replaceFile(note, "{"),
+  "replaced by its copy, beside a touched lock file": (note, lock) => {
+    replaceFile(note, fs.readFileSync(note, "utf8"));
+    touch(lock);
+  },
+  "overwritten together with the lock file": (note, lock, stale) => {
+    fs.writeFileSync(note, stale);
+    fs.writeFileSync(lock, `${Deno.pid}\n`);
+  },
+};
+
+for (const [name, happen] of Object.entries(ACCIDENTS)) {
+  testOnLinux(`a sole holder keeps its job when its note is ${name}`, async () => {
+    const { clock, directory, events, local, logged, runs, settle, work } = setUp();
+    const note = `${directory}/holder.note`;
+    const earlier = await holdDirectory(directory, clock, new AbortController().signal);
+    const stale = fs.readFileSync(note, "utf8");
+    earlier?.release();
+    const job = startJob(local, work("job"));
+    await runs(1);
+    happen(note, `${directory}/holder`, stale);
+    await clock.advance(3_000);
+    const added = await settle(job.node!.changeMembers({ learners: new Map([[2, "b:1"]]) }, { timeoutMs: 1e9 }));
+    assertEquals([added._tag, events, logged.filter((line) => line.includes("worker"))], ["Right", ["job runs"], []]);
+    await settle(job.close());
+  });
+}
+
+// ---- Stray files ----
 
 for (const hasLackedFlock of Deno.build.os === "linux" ? [false, true] : []) {
   test(`a holder keeps the files of users beside its lock${hasLackedFlock ? ", also where it has a socket" : ""}`, async () => {
