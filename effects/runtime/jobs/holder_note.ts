@@ -1,9 +1,5 @@
-// Excludes a holder that the lock itself cannot: one that shares no kernel lock with this process, and that `/proc` does
-// not show. That takes a worker without `flock`, and another in a different container or under a different user.
-//
-// Each holder on Linux keeps a note beside the lock, and renews it once any worker has used the fallback. A killed holder
-// leaves its note behind. The socket that the note names can prove that death, and otherwise the note expires. A holder
-// that was only blocked then finds its note replaced. So does a holder whose lock has failed to exclude another worker.
+// The note beside the lock, in which a holder on Linux names its process, its locks and its socket. A standby reads it
+// to rule out a holder that the lock cannot exclude, and a holder to notice a successor. `standby.ts` has the protocol.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";

@@ -1,6 +1,6 @@
 // Lets the kernel say whether the holder of a directory lives, where workers share no lock. The holder listens on a Unix
 // socket beside the lock. That accepts connections from any container while the process exists, even if it is blocked or
-// paused, and refuses them once it has died. No data is sent.
+// paused, and refuses them once it has died. No data is sent. `standby.ts` has the protocol.
 //
 // Only a directory that has used the fallback lock gets sockets, because `fs.cp` and some file watchers fail on them.
 import * as O from "fp-ts/lib/Option.js";

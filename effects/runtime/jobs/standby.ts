@@ -1,6 +1,38 @@
 // Chooses the one worker of a machine that holds a job's directory. The others stand by until its lock is free.
 //
 // The storage's own lock would not do, because a member releases that between discovery, its start and each rejoin.
+//
+// This is the whole protocol. Where every worker has `flock`, and it works, the first row alone excludes the others. A
+// worker without `flock` creates `holder.db`. From then on, the directory "uses the fallback", and each worker also uses
+// those of the next four rows that it can. Everything below the first row is meant for Linux.
+//
+//   mechanism       file             a standby waits while     it fails                            module
+//   --------------  ---------------  ------------------------  ----------------------------------  -------------
+//   flock           holder           it is locked              without `flock`, on some mounts     lock_file
+//   /proc           holder           another process has it    across containers, users or mounts  lock_file
+//   SQLite lock     holder.db        it is locked              without SQLite, on some mounts      lock_file
+//   socket          holder.ID.sock   it listens                without sockets, across kernels     holder_socket
+//   note's renewal  holder.note      the note has not expired  if the holder blocks for too long   holder_note
+//
+// A note expires at once if a mechanism above it covers the note's writer, or if that writer's socket is dead. Since each
+// mechanism can fail, a takeover leaves two traces for the previous holder. Released workers rely on this order:
+//
+//   1. Take the locks, and wait for the sockets and the note as above.
+//   2. Listen on a socket, and probe the other sockets again.
+//   3. Delete the note, and create a new one.
+//   4. Write the process id into `holder`, and check that the note is still this worker's.
+//   5. Open the log.
+//
+// The holder (`hold.ts`) looks for these traces every second, and before each write (`held_disk.ts`):
+//
+//   the holder finds                                      it stops its job, and
+//   ----------------------------------------------------  --------------------------------------------------------
+//   `holder` deleted or replaced                          competes for the new directory
+//   both traces, of a worker that its lock should stop    never competes again
+//   both traces otherwise, also if the note is gone       stands by
+//   its note replaced or gone, with the fallback in use   stands by
+//
+// `core/leadership/holder.ts` has the decisions. An error never counts as a free lock (`platform/shortage.ts`).
 import * as O from "fp-ts/lib/Option.js";
 import { hasLiveRival } from "../../../core/leadership/holder.ts";
 import { type Clock, wait } from "../clock/clock.ts";
