@@ -25,9 +25,13 @@ import type { FaultyWorld, SimulatedHost } from "./nemesis/faulty_world.ts";
 import type { Plan } from "./plan/plan.ts";
 import { boundsOf } from "./observe/queues.ts";
 import { addressOf, type HostEnvironment } from "./simulated_host/environment.ts";
+import { ChangePauses } from "./checks/change_pauses.ts";
 import { ConfirmedChanges } from "./checks/confirmed_changes.ts";
 import { Observer } from "./observe/observer.ts";
 import type { RunHooks, SimWorld, Workload } from "./workload.ts";
+
+/** These delay no member. Writes are lost in a crash, which is counted too, or when a removed node is switched off. */
+const HARMLESS_FAULTS: readonly string[] = ["memberChanges", "clientRetries", "lostWrites"] satisfies FaultName[];
 
 export class World<Command, Reply, Query, Answer> implements SimWorld<Command, Reply, Query, Answer>, FaultyWorld {
   readonly clock: SimulatedClock = new SimulatedClock();
@@ -40,6 +44,9 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   workload: Workload<Command, Reply, Query, Answer> | null = null;
   failure: Failure | null = null;
   readonly confirmedChanges: ConfirmedChanges = new ConfirmedChanges(this);
+  readonly changePauses: ChangePauses = new ChangePauses(this);
+  /** Whether the faults of the lasting phase have begun. They are not counted like the others. */
+  hasLastingFaults = false;
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
 
   constructor(
@@ -56,7 +63,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     }
     this.trace = new Trace(this.clock, hooks.fullTrace === true);
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
-    const checks = [...allChecks(boundsOf(plan)), this.confirmedChanges, ...hooks.checks ?? []];
+    const checks = [...allChecks(boundsOf(plan)), this.confirmedChanges, this.changePauses, ...hooks.checks ?? []];
     this.observer = new Observer({ checks, cluster: this, trace: this.trace, fail });
     const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1);
     this.#environment = {
@@ -103,6 +110,13 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
 
   get failed(): boolean {
     return this.failure !== null;
+  }
+
+  get hasHadFaults(): boolean {
+    const { loss, reordering } = this.plan.faults;
+    const counts = Object.entries(this.observer.counted.faults);
+    return this.hasLastingFaults || loss + reordering > 0 ||
+      counts.some(([name, count]) => count > 0 && !HARMLESS_FAULTS.includes(name));
   }
 
   chance(name: string): Random {
@@ -157,7 +171,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   changeMembers(host: SimulatedHost, changes: MemberChanges, timeoutMs: number): Promise<void> {
-    return this.confirmedChanges.change(host, changes, timeoutMs);
+    return this.changePauses.during(changes, () => this.confirmedChanges.change(host, changes, timeoutMs));
   }
 
   async canDetectWipe(id: NodeId, commit: number): Promise<boolean> {

@@ -55,6 +55,7 @@ export class LastingPhase<C, R, Q, A> {
     const others = healthy.map(({ id }) => id);
     faulty.forEach((host, i) => this.#faults.inject(host, this.#scenario.faults[i], others));
     if (everywhere !== undefined) { for (const host of healthy) this.#faults.inject(host, everywhere); }
+    world.hasLastingFaults = faulty.length > 0 || everywhere !== undefined;
 
     const service = this.createCheck(context, this.#terms());
     for (const host of healthy) service.add(host);

@@ -1,0 +1,92 @@
+// Checks that a membership change does not interrupt a healthy cluster for longer than a leadership transfer takes. A
+// leader that loses its vote without a transfer steps down, and the others then wait for their election timeout.
+import * as O from "fp-ts/lib/Option.js";
+import type { Node } from "../../../../core/node.ts";
+import type { Check } from "../../../replay/checks/check.ts";
+import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
+import { boundMs } from "../lasting/service.ts";
+import type { FaultyWorld } from "../nemesis/faulty_world.ts";
+import type { Plan } from "../plan/plan.ts";
+
+export const CHANGE_PAUSES_BRIEFLY = "A membership change pauses writes only briefly";
+
+/** A transfer takes four round trips, each with an fsync: catching up, `TimeoutNow`, the votes and the first entry. */
+const TRANSFER_ROUND_TRIPS = 4;
+
+interface CheckedWorld extends Pick<FaultyWorld, "clock" | "configuration" | "fail" | "leader" | "plan" | "up"> {
+  /** Whether any fault other than a membership change has been injected so far. */
+  readonly hasHadFaults: boolean;
+}
+
+/** A change that is in progress, or after which the cluster has not served yet. */
+interface Watched {
+  readonly allowedMs: number;
+  hasEnded: boolean;
+  /** False until the first election is over, which the change has not caused. */
+  hasServed: boolean;
+  pauseMs: number;
+  /** When the cluster was last seen waiting for a leader, or null if it was doing something else. */
+  waitedAt: number | null;
+}
+
+export class ChangePauses implements Check {
+  readonly name: string = CHANGE_PAUSES_BRIEFLY;
+  readonly counted = { excused: 0, verified: 0 };
+  readonly #world: CheckedWorld;
+  #watched: readonly Watched[] = [];
+
+  constructor(world: CheckedWorld) {
+    this.#world = world;
+  }
+
+  /** Watches the cluster while `change` makes `changes`, and afterwards until it serves. */
+  async during(changes: MemberChanges, change: () => Promise<void>): Promise<void> {
+    const { configuration, plan } = this.#world;
+    const keepsVote = (id: number): boolean => !changes.remove?.includes(id) && !changes.learners?.has(id);
+    // Only a voter can be a leader's successor, so a change that replaces all voters takes an election.
+    const allowedMs = configuration?.voters.some(keepsVote) ? transferMs(plan) : boundMs(plan.electionMs);
+    const watched = { allowedMs, hasEnded: false, hasServed: false, pauseMs: 0, waitedAt: null };
+    this.#watched = [...this.#watched, watched];
+    this.stepped();
+    await change();
+    watched.hasEnded = true;
+  }
+
+  stepped(): void {
+    if (this.#watched.length === 0) return;
+    const { hasHadFaults, leader } = this.#world;
+    if (hasHadFaults) {
+      this.counted.excused += this.#watched.length;
+      this.#watched = [];
+    } else if (acceptsWrites(leader?.node ?? null)) {
+      for (const watched of this.#watched) Object.assign(watched, { hasServed: true, pauseMs: 0, waitedAt: null });
+      this.counted.verified += this.#watched.filter(({ hasEnded }) => hasEnded).length;
+      this.#watched = this.#watched.filter(({ hasEnded }) => !hasEnded);
+    } else {
+      for (const watched of this.#watched) if (watched.hasServed) this.#measure(watched);
+    }
+  }
+
+  /** A successor must apply its entries before it campaigns. That time is the application's, and is not counted. */
+  #measure(watched: Watched): void {
+    const { clock, up } = this.#world;
+    const now = clock.now();
+    watched.pauseMs += now - (watched.waitedAt ?? now);
+    watched.waitedAt = up.some(({ node }) => node !== null && node.applied < node.commit) ? null : now;
+    if (watched.pauseMs <= watched.allowedMs) return;
+    const [pauseMs, allowedMs] = [watched.pauseMs, watched.allowedMs].map(Math.round);
+    this.#world.fail(
+      CHANGE_PAUSES_BRIEFLY,
+      `no leader accepted writes for ${pauseMs} ms, but ${allowedMs} ms are allowed`,
+    );
+  }
+}
+
+/** A transfer may also wait for a heartbeat, to learn how far its target is. */
+function transferMs({ faults: { delayMs, syncMs }, heartbeatMs }: Plan): number {
+  return heartbeatMs + TRANSFER_ROUND_TRIPS * 2 * (delayMs[1] + syncMs[1]);
+}
+
+function acceptsWrites(node: Node | null): boolean {
+  return node?.role === "leader" && O.isNone(node.own.transfer) && node.log.termAt(node.commit) === node.term;
+}

@@ -1,0 +1,89 @@
+// Every kind of membership change pauses a healthy cluster only briefly, whichever node is asked for it.
+import { assertEquals, assertGreater } from "@std/assert";
+import type { MemberChanges } from "../../../../effects/runtime/node/contract/raft_node.ts";
+import { runPlan, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
+import { addressOf } from "../../../../effects/testing/sim/simulated_host/environment.ts";
+import { World } from "../../../../effects/testing/sim/world.ts";
+import { longTest } from "../../../support/long.ts";
+import { times } from "../../../support/times.ts";
+import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
+
+/** The three voters, a learner, and a running node that is not a member. */
+type Ids = Record<"leader" | "first" | "second" | "learner" | "newcomer", number>;
+
+const at = (...ids: number[]) => new Map(ids.map((id) => [id, addressOf(id)]));
+
+const KINDS: Readonly<Record<string, (ids: Ids) => MemberChanges>> = {
+  "add a voter": ({ newcomer }) => ({ add: at(newcomer) }),
+  "add a learner": ({ newcomer }) => ({ learners: at(newcomer) }),
+  "promote a learner": ({ learner }) => ({ promote: [learner] }),
+  "remove a learner": ({ learner }) => ({ remove: [learner] }),
+  "remove a follower": ({ first }) => ({ remove: [first] }),
+  "demote a follower": ({ first }) => ({ learners: at(first) }),
+  "remove the leader": ({ leader }) => ({ remove: [leader] }),
+  "demote the leader": ({ leader }) => ({ learners: at(leader) }),
+  "replace the leader": ({ leader, newcomer }) => ({ add: at(newcomer), remove: [leader] }),
+  "demote the leader for a newcomer": ({ leader, newcomer }) => ({ add: at(newcomer), learners: at(leader) }),
+  "swap the leader and a learner": ({ leader, learner }) => ({ learners: at(leader), promote: [learner] }),
+  "demote the leader and a follower": ({ first, leader }) => ({ learners: at(leader, first) }),
+  "demote the leader, remove a follower": ({ leader, second }) => ({ learners: at(leader), remove: [second] }),
+  "remove the leader, demote the first follower": ({ first, leader }) => ({ learners: at(first), remove: [leader] }),
+  "remove the leader, demote the second one": ({ leader, second }) => ({ learners: at(second), remove: [leader] }),
+  "demote every voter": ({ first, leader, learner, second }) => ({
+    learners: at(leader, first, second),
+    promote: [learner],
+  }),
+};
+
+async function tryChange(kind: string, asked: keyof Ids, seed: number): Promise<void> {
+  const world = new World(counterApp, planOf([], { seed }), {});
+  const { failure } = await runWorld(world, async () => {
+    await Promise.all(world.hosts.map((host) => host.start()));
+    const clients = proposals(world);
+    clients.start(world);
+    const [learner, newcomer] = [world.newHost(), world.newHost()];
+    await Promise.all([learner.start(), newcomer.start()]);
+    while (world.leader === null) await world.sleep(100);
+    await world.leader.raft?.changeMembers({ learners: at(learner.id) });
+    await world.sleep(1_500);
+
+    const leader = world.leader.id;
+    const [first, second] = [1, 2, 3].filter((id) => id !== leader);
+    const ids = { leader, first, second, learner: learner.id, newcomer: newcomer.id };
+    const before = world.configuration;
+    await world.changeMembers(world.hosts[ids[asked] - 1], KINDS[kind](ids), 5_000);
+    await world.sleep(1_500);
+    assertEquals(world.configuration === before, false, "The change has had no effect.");
+    await clients.settle();
+  }, 60_000);
+  assertEquals(failure?.sentence, undefined, `${kind}, asked on the ${asked}, seed ${seed}`);
+  assertEquals(world.changePauses.counted, { excused: 0, verified: 1 });
+}
+
+longTest("every kind of membership change pauses writes only briefly", async () => {
+  for (let seed = 1; seed <= times(10, 1); seed++) {
+    for (const kind of Object.keys(KINDS)) {
+      for (const asked of ["leader", "first"] as const) await tryChange(kind, asked, seed);
+    }
+  }
+});
+
+longTest("only another injected fault excuses the pause of a membership change", async () => {
+  for (const crashes of [0, 30]) {
+    const total = { excused: 0, verified: 0 };
+    for (let seed = 1; seed <= times(20, 1); seed++) {
+      const counts: (typeof total)[] = [];
+      const { failure } = await runPlan(counterApp, shortPlan(seed, { crashes, memberChanges: 40 }), {
+        workload(world) {
+          if (world instanceof World) counts.push(world.changePauses.counted);
+          return proposals(world);
+        },
+      });
+      assertEquals(failure, null, `seed ${seed}`);
+      total.excused += counts[0].excused;
+      total.verified += counts[0].verified;
+    }
+    if (crashes === 0) assertEquals(total.excused, 0);
+    assertGreater(crashes === 0 ? total.verified : total.excused, 0);
+  }
+});
