@@ -23,6 +23,7 @@ import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
+import { transferBefore } from "../../../core/leadership/member_change.ts";
 import type { PlannedReason } from "../../../core/leadership/reasons.ts";
 import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
 import { closeGracefully, type PendingWork } from "./graceful_close.ts";
@@ -355,13 +356,6 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       this.#node;
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
-    // A removed node receives no more entries, so it could not answer the writes that it accepted as the leader.
-    const remainingLeader = (leader: NodeId): TaskEither<never, NodeId> => {
-      const { voters } = engine.node.configuration;
-      if (!isRemoved(leader) || voters.every(isRemoved)) return TE.right(leader);
-      const others = voters.filter((id) => id !== leader && isRemoved(id));
-      return pipe(() => this.#transfer(undefined, "Removal", options, others), TE.orElse(() => TE.right(leader)));
-    };
     const target = (): ConfigurationIds => configurationAfter(engine.node.configuration, changes);
     // A removed leader cannot confirm a change by a retry, but this node may have applied the change itself.
     const isCommitted = (leader: NodeId): boolean =>
@@ -386,7 +380,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
       TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
       TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
       TE.flatMap(() => this.#findLeader(options)),
-      TE.flatMap(remainingLeader),
+      TE.flatMap((leader) => this.#leaderFor(changes, leader, options)),
       TE.flatMap((leader) =>
         pipe(
           leader === this.id ? () => membership.change(changes, options) : forward(leader),
@@ -397,6 +391,29 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         )
       ),
       TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
+    );
+  }
+
+  /** The node that executes `changes`: a successor if `leader` loses its vote, or `leader` itself if the transfer fails. */
+  #leaderFor(changes: MemberChanges, leader: NodeId, options: RequestOptions): TaskEither<ProposeError, NodeId> {
+    const { context: { engine }, membership } = this.#node;
+    const transfer = transferBefore({
+      leader,
+      voters: engine.node.configuration.voters,
+      removed: changes.remove ?? [],
+      demoted: [...changes.learners?.keys() ?? []],
+    });
+    if (O.isNone(transfer)) return TE.right(leader);
+    const { avoid, isDemotion } = transfer.value;
+    const successor = pipe(
+      () => this.#transfer(undefined, "Removal", options, avoid),
+      TE.orElse(() => TE.right(leader)),
+    );
+    if (!isDemotion || leader !== this.id) return successor;
+    // Programs rely on a leader demoting itself within their own timeout, and with `force` even without a quorum.
+    return pipe(
+      () => membership.prepareForSuccessor(changes, options),
+      TE.flatMap((hasQuorum) => hasQuorum ? successor : TE.right(leader)),
     );
   }
 

@@ -44,7 +44,7 @@ export class Confirmation {
       const hasTime = (): boolean => !stop.aborted && clock.now() < deadline;
       const pause = (): Promise<unknown> =>
         wait(Math.min(settings.tickMs, Math.max(0, deadline - clock.now())), clock, stop);
-      // A leader that has made itself a learner steps down at once, so its successor must confirm the change.
+      // A leader that has become a learner without a transfer steps down at once, so its successor must confirm the change.
       while (hasTime() && engine.node.configuration.learners.includes(knownLeader())) await pause();
       const [leader, { term }] = [knownLeader(), engine.node];
       while (hasTime() && engine.node.term === term) {

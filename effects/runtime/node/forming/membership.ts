@@ -39,6 +39,9 @@ interface MembershipParts<Reply> extends NodeContext {
   readonly requests: Requests;
 }
 
+/** A live voter answers within this many heartbeat intervals. */
+const ANSWER_HEARTBEATS = 2;
+
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
@@ -73,6 +76,21 @@ export class Membership<Reply> {
     }
   }
 
+  /**
+   * Does the slow part of `changes` before a successor executes them, because that allows a forwarded change only its own
+   * default timeout. Resolves with whether a majority of the resulting voters answers. If not, a transfer is of no use.
+   */
+  async prepareForSuccessor(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, boolean>> {
+    const { clock, settings: { heartbeatMs, tickMs }, signal } = this.#parts;
+    const left = this.#timeLeft(options);
+    const caughtUp = await this.#catchUp(changes, left);
+    if (E.isLeft(caughtUp)) return caughtUp;
+    const keepsQuorum = this.#quorumCheck({ ...changes, force: false });
+    const until = clock.now() + ANSWER_HEARTBEATS * heartbeatMs;
+    while (!keepsQuorum() && clock.now() < until && !this.#isOver(left())) await wait(tickMs, clock, signal);
+    return E.right(keepsQuorum());
+  }
+
   /** Call on every tick. */
   tick(at: number): void {
     this.#history = tickHistory(this.#history, this.#parts.engine.node, at);
@@ -103,16 +121,21 @@ export class Membership<Reply> {
 
   async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
     const left = this.#timeLeft(options);
+    const caughtUp = await this.#catchUp(changes, left);
+    if (E.isLeft(caughtUp)) return caughtUp;
+    const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
+    return await this.#replicate(this.#final(changes), update, left, this.#quorumCheck(changes));
+  }
+
+  /** Adds the new voters as learners, and waits until they may be promoted. */
+  async #catchUp(changes: MemberChanges, left: () => RequestOptions): Promise<Either<ProposeError, void>> {
     const { add = new Map<NodeId, Address>(), learners = new Map(), promote = [], remove = [] } = changes;
     const isPromise = learners.size + remove.length === 0;
     for (const [id, address] of [...add, ...promote.map((id) => [id, undefined] as const)]) {
       const prepared = await this.#prepare(id, address, isPromise, left);
       if (E.isLeft(prepared)) return prepared;
     }
-    const caughtUp = await this.#caughtUp([...add.keys(), ...promote], changes, left);
-    if (E.isLeft(caughtUp)) return caughtUp;
-    const update = { addresses: new Map([...add, ...learners]) };
-    return await this.#replicate(this.#final(changes), update, left, this.#quorumCheck(changes));
+    return await this.#caughtUp([...add.keys(), ...promote], changes, left);
   }
 
   /** Only messages that arrive from now on prove a member live: it may have failed a moment ago. */

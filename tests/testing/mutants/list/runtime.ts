@@ -87,6 +87,20 @@ export const RUNTIME: readonly Mutant[] = [
     expected: ["A confirmed change survives the leader"],
   },
   {
+    name: "leader-demoted-without-a-transfer",
+    area: "shell",
+    file: "core/leadership/member_change.ts",
+    find: "removed.includes(id) || demoted.includes(id)",
+    replace: "removed.includes(id)",
+    description: "A leader that becomes a learner steps down without a successor, as in 0.10.0.",
+    detector: only({}, {
+      plan: { seconds: 5, clients: 2, nodes: 3, electionMs: 500 },
+      events: [{ type: "memberChanges", at: 3_000, node: "leader", change: "demote" }],
+      limit: 3,
+    }),
+    expected: ["A membership change pauses writes only briefly"],
+  },
+  {
     name: "corrupt-tail-truncated",
     area: "shell",
     file: "effects/runtime/storage/log/recover_log.ts",
