@@ -49,7 +49,13 @@ Deno.test({
     const firstWrites = tabs.map((tab) => tab.evaluate<string>("JSON.stringify(node.storedWrites[0])"));
     assertStringIncludes((await Promise.all(firstWrites)).join(), '"snapshot":{"index"');
 
-    await assertRejects(() => openTab(4, false), Error, "If it is lost, give this node a new id");
+    // A failed attempt releases its lock, so the same tab can try again.
+    const start = (id: number, isNew: boolean) => tabs[0].evaluate(`startNode(${id}, ${isNew}).then(() => {})`);
+    await tabs[2].close();
+    await assertRejects(() => start(3, true), Error, "so this node is not new");
+    await start(3, false);
+    await assertRejects(() => start(4, false), Error, "If it is lost, give this node a new id");
+    await start(4, true);
     assertEquals(errors, []);
   }, { opensViewer: false }),
 });

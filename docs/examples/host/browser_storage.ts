@@ -10,15 +10,37 @@ const WRITES = "writes";
  * that has lost its votes must not come back under its old id (rule 10).
  */
 export async function openDatabase(name: string, { isNew }: { readonly isNew: boolean }): Promise<Storage> {
-  await lockUntilUnload(name);
+  const unlock = await lock(name);
+  let database: IDBDatabase | undefined;
+  try {
+    database = await connect(name, isNew);
+    return await storageIn(database);
+  } catch (error) {
+    database?.close();
+    unlock(); // otherwise the next attempt would wait for this one forever
+    throw error;
+  }
+}
+
+async function connect(name: string, isNew: boolean): Promise<IDBDatabase> {
+  let isCreated = false;
   const opening = indexedDB.open(name);
   opening.onupgradeneeded = () => {
-    if (isNew) opening.result.createObjectStore(WRITES, { autoIncrement: true });
-    else opening.transaction?.abort();
+    if (!isNew) return opening.transaction?.abort();
+    opening.result.createObjectStore(WRITES, { autoIncrement: true });
+    isCreated = true;
   };
   const database = await resultOf(opening).catch((cause) => {
     throw new Error(`Cannot open the database ${name}. If it is lost, give this node a new id.`, { cause });
   });
+  if (isNew && !isCreated) {
+    database.close();
+    throw new Error(`The database ${name} exists, so this node is not new. Pass isNew only at its first start.`);
+  }
+  return database;
+}
+
+async function storageIn(database: IDBDatabase): Promise<Storage> {
   return {
     stored: await resultOf(database.transaction(WRITES).objectStore(WRITES).getAll()),
     write(json, replacesAll) {
@@ -34,14 +56,13 @@ export async function openDatabase(name: string, { isNew }: { readonly isNew: bo
   };
 }
 
-/** Waits until no other tab runs this node. Two tabs with one id could vote twice in a term. */
-function lockUntilUnload(name: string): Promise<void> {
+/**
+ * Waits until no other tab runs this node. Two tabs with one id could vote twice in a term. Resolves with a function that
+ * releases the lock, which the browser also does when the page closes.
+ */
+function lock(name: string): Promise<() => void> {
   return new Promise((resolve, reject) => {
-    const hold = (): Promise<never> => {
-      resolve();
-      return new Promise(() => {}); // the browser releases the lock when the page closes
-    };
-    navigator.locks.request(name, hold).catch(reject);
+    navigator.locks.request(name, () => new Promise<void>((unlock) => resolve(unlock))).catch(reject);
   });
 }
 
