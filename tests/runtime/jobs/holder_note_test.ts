@@ -57,6 +57,8 @@ test("a socket that is named later proves its holder's death", () => {
   const { clock, lock, note } = setUp(["native"]);
   note.claim(["native"]);
   for (const name of ["earlier", "late"]) note.nameSocket({ name, origin: "here" });
+  // With all permissions, the holder would be visible in `/proc`, and its socket would not matter.
+  using _ = stub(fs, "readlinkSync", (() => "another") as () => never);
   const isFreeBeside = (name: string): boolean =>
     new HolderNote(lock, clock).isFree([], [{ name, origin: "here", state: "refused", wasReached: false }]);
   assertEquals([isFreeBeside("earlier"), isFreeBeside("late")], [false, true]);
