@@ -62,6 +62,22 @@ Deno.test("the chunks of the npm package", {
     assertEquals(await evaluate(source), []);
   });
 
+  await t.step(
+    "a Deno project with stricter compiler options passes deno check, unlike with a linked clone",
+    async () => {
+      const compilerOptions = { exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true };
+      writeFileSync(`${directory}/strict.json`, JSON.stringify({ compilerOptions, nodeModulesDir: "manual" }));
+      writeFileSync(
+        `${directory}/strict.ts`,
+        `import { DEFAULT_OPTIONS } from "${manifest.name}";
+      export const ticks: number = DEFAULT_OPTIONS.electionTick;
+      // @ts-expect-error The package has types.
+      export const text: string = DEFAULT_OPTIONS.electionTick;`,
+      );
+      await runIn(directory, [Deno.execPath(), "check", "--config=strict.json", "strict.ts"]);
+    },
+  );
+
   // Browsers have no `node:` modules, and Node 20 has no SQLite.
   for (const specifier of ["node:", "node:sqlite"]) {
     await t.step(`an entry point imports ${specifier} only if its source does`, () => {
