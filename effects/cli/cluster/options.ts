@@ -6,6 +6,7 @@ import { STORES } from "../../kv/serve/settings.ts";
 import { LOG_LEVELS } from "../../runtime/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseReachable } from "../../runtime/transport/address.ts";
+import { mayReadVariable } from "../../runtime/platform/permissions.ts";
 import {
   address,
   integer,
@@ -251,5 +252,5 @@ export type TieBreakerOptions = ValuesOf<typeof tieBreakerOptions>;
 
 /** Reads an environment variable. Without permission it counts as unset, so that a narrow `--allow-env` works. */
 export function readVariable(variable: string): string | undefined {
-  return Deno.permissions.querySync({ name: "env", variable }).state === "granted" ? Deno.env.get(variable) : undefined;
+  return mayReadVariable(variable) ? Deno.env.get(variable) : undefined;
 }

@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
+import { mayRead, mayRun } from "../../runtime/platform/permissions.ts";
 
 /** File descriptors withheld from clients, capped at half of the limit. */
 const RESERVED_FILES = 200;
@@ -98,6 +99,7 @@ export interface OpenFiles {
 export function openFiles(): Option<OpenFiles> {
   try {
     const folder = Deno.build.os === "linux" ? "/proc/self/fd" : "/dev/fd";
+    if (!mayRead(folder) || (Deno.build.os !== "linux" && !mayRun("sh"))) return O.none;
     const max = Deno.build.os === "linux" ? limitFromProc() : limitFromShell();
     // Listing the descriptors takes one, so it fails when all are in use.
     const count = (): number => O.toNullable(O.tryCatch(() => countIn(folder))) ?? max;

@@ -35,6 +35,7 @@ import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
+import { mayReadVariable } from "../../runtime/platform/permissions.ts";
 import { isWildcard, parseAddress } from "../../runtime/transport/address.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
@@ -373,7 +374,7 @@ function clientLimits(memoryBytes: number): { http: Partial<HttpLimits>; resp: P
 
 /** Tracing follows Deno's `OTEL_DENO=true`. The OpenTelemetry package is loaded only then. */
 async function tracerOf({ id }: FixedPlacement): Promise<(Tracer & NodeTracer) | undefined> {
-  if (Deno.env.get("OTEL_DENO") !== "true") return undefined;
+  if (!mayReadVariable("OTEL_DENO") || Deno.env.get("OTEL_DENO") !== "true") return undefined;
   const { openTelemetryTracer } = await import("../../runtime/telemetry/open_telemetry.ts");
   return openTelemetryTracer({ node: id });
 }

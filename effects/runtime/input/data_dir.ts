@@ -10,11 +10,20 @@ export function createDataDir(path: string, option: string): Either<BadInput, vo
   // Usually an unset shell variable. It must not silently mean the current directory.
   if (path === "") return E.left(new BadInput(`${option} must be a directory path, got an empty string.`));
   return E.tryCatch(
-    () => void mkdirSync(path, { recursive: true, mode: 0o700 }),
+    () => makeDirectory(path),
     (error) => {
       const problem = withAccessAdvice(`Cannot use ${option}: ${path}: ${describeFileError(error)}`, error, path);
       // A directory that is only forbidden may hold this node's data.
       return new BadInput(isForbidden(error) ? `${problem}.` : `${problem}. Choose another directory.`);
     },
   );
+}
+
+/** Deno's recursive `mkdir` examines the parent, and would prompt for it. So it is used only if the plain one fails. */
+function makeDirectory(path: string): void {
+  try {
+    mkdirSync(path, { mode: 0o700 });
+  } catch {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+  }
 }

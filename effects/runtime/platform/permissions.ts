@@ -18,3 +18,13 @@ export function mayUseSocket(path: string): boolean {
 export function maySignal(): boolean {
   return isGranted({ name: "run" });
 }
+
+/** Whether the program `command` may be started without a prompt. */
+export function mayRun(command: string): boolean {
+  return isGranted({ name: "run", command });
+}
+
+/** Whether the environment variable `variable` may be read without a prompt. */
+export function mayReadVariable(variable: string): boolean {
+  return isGranted({ name: "env", variable });
+}
