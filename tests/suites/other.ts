@@ -10,6 +10,7 @@ import "../examples/job_queue_test.ts";
 import "../examples/machines_test.ts";
 import "../examples/pages_test.ts";
 import "../examples/permissions_test.ts";
+import "../examples/prompts_test.ts";
 import "../examples/reducer_page_test.ts";
 import "../examples/runtimes_test.ts";
 import "../examples/scheduler_test.ts";

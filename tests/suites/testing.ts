@@ -45,6 +45,7 @@ import "../testing/sim/busy/busy_test.ts";
 import "../testing/sim/busy/network_faults_test.ts";
 import "../testing/sim/busy/respite_test.ts";
 import "../testing/sim/busy/save_window_test.ts";
+import "../testing/sim/checks/change_pauses_test.ts";
 import "../testing/sim/checks/checker_test.ts";
 import "../testing/sim/checks/confirmed_changes_test.ts";
 import "../testing/sim/checks/planted_test.ts";

@@ -9,6 +9,7 @@ import { NO_SPACE, spaceLimitOf } from "../input/no_space.ts";
 import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
+import { mayRead } from "../platform/permissions.ts";
 import { IS_UNLINKED, namesOf } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
@@ -148,17 +149,24 @@ class SystemFile implements DiskFile {
 // Each directory is made durable before its child is created. After a crash, only the deepest existing directory can
 // therefore be unsynced.
 function makeFolder(folder: string): void {
-  const missing: string[] = [];
-  let lowest = folder;
-  while (!isFolder(lowest)) {
-    if (dirname(lowest) === lowest) throw new Error("the drive or working directory does not exist");
-    missing.push(lowest);
-    lowest = dirname(lowest);
-  }
-  syncIfAllowed(dirname(lowest));
-  for (const folder of missing.reverse()) {
+  const parent = dirname(folder);
+  if (isFolder(folder)) return syncIfAllowed(parent);
+  if (parent === folder) throw new Error("the drive or working directory does not exist");
+  // Deno would prompt for a look at the parent, which is needed only if the parent is missing too.
+  if (!mayRead(parent) && makeInExistingParent(folder)) return;
+  makeFolder(parent);
+  makeOneFolder(folder);
+  fsyncDirectory(parent);
+}
+
+/** Returns false if the parent does not exist. */
+function makeInExistingParent(folder: string): boolean {
+  try {
     makeOneFolder(folder);
-    fsyncDirectory(dirname(folder));
+    return true;
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") return false;
+    throw error;
   }
 }
 
@@ -181,10 +189,10 @@ function isFolder(path: string): boolean {
   throw new Error("it is not a directory");
 }
 
-// If the parent is inaccessible, this process did not create the directory and need not sync it.
+// A process that may use only its own directory cannot sync the parent, and must not prompt for it.
 function syncIfAllowed(folder: string): void {
   try {
-    fsyncDirectory(folder);
+    if (mayRead(folder)) fsyncDirectory(folder);
   } catch (error) {
     if (!isForbidden(error)) throw error;
   }

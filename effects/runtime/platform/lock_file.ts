@@ -9,6 +9,7 @@ import fs from "node:fs";
 import process from "node:process";
 import { reasonOf } from "../problem.ts";
 import { isInstance } from "../realm.ts";
+import { promptsToRead } from "./permissions.ts";
 import { FlockFailure, isOutOfFiles, isReadShortage } from "./shortage.ts";
 
 /** The unlock function, or none if the lock is already held. */
@@ -255,7 +256,7 @@ export function descriptorsOf(pid: number, path: string): readonly string[] {
 const OWNER_WRITE = 0o200;
 
 function list(directory: string): readonly string[] {
-  return inspect(() => fs.readdirSync(directory)) ?? [];
+  return promptsToRead(directory) ? [] : inspect(() => fs.readdirSync(directory)) ?? [];
 }
 
 /** Reads from `/proc`. Returns undefined for what is gone or forbidden, but a lack of resources must hide no holder. */

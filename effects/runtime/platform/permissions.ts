@@ -9,6 +9,11 @@ export function mayRead(path: string): boolean {
   return isGranted({ name: "read", path });
 }
 
+/** Whether reading `path` would prompt, instead of succeeding or failing at once. */
+export function promptsToRead(path: string): boolean {
+  return "Deno" in globalThis && Deno.permissions.querySync({ name: "read", path }).state === "prompt";
+}
+
 /** Whether the network permission covers the Unix socket at `path`. */
 export function mayUseSocket(path: string): boolean {
   return isGranted({ name: "net", host: `unix:${path}` });
