@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { tempDirectory } from "../support/directory.ts";
-import { longTest } from "../support/long.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { spawnProcess } from "../support/process.ts";
 import { ROOT } from "./manual.ts";
@@ -48,7 +48,7 @@ function prepare(directory: string): string {
 if (Deno.build.os === "linux") {
   const program = path("tests/examples/confined.ts");
 
-  longTest(
+  releaseTest(
     "a local job does not prompt, whether its dataDir is new, exists, or has been used without flock",
     async () => {
       const withFallback = prepare("data/app/local-reports");
@@ -60,13 +60,13 @@ if (Deno.build.os === "linux") {
   );
 
   for (const use of ["cluster", "runOnLeader", "replicate", "startNode"]) {
-    longTest(
+    releaseTest(
       `the use "${use}" of the library does not prompt`,
       () => assertNoPrompt(prepare("data"), [...FILES, NETWORK, program, use, ...freeAddresses(1)], "done"),
     );
   }
 
-  longTest("serve does not prompt if it may read only its own variables", () => {
+  releaseTest("serve does not prompt if it may read only its own variables", () => {
     const [peer, http, resp] = freeAddresses(3);
     const options = [`--cluster=1=${peer}`, `--http=${http}`, `--resp=${resp}`, "--data=data/app", "--store=memory"];
     const flags = [...FILES, NETWORK, "--allow-env=RAFTFOLD_*"];
@@ -77,7 +77,7 @@ if (Deno.build.os === "linux") {
     );
   });
 
-  longTest("replay does not prompt if it may read only its log", () => {
+  releaseTest("replay does not prompt if it may read only its log", () => {
     const cwd = prepare("data/app");
     writeFileSync(`${cwd}/data/app/log.jsonl`, '{"nodes":[1]}\n{"type":"Campaign"}');
     return assertNoPrompt(cwd, [FILES[0], path("effects/cli.ts"), "replay", "data/app/log.jsonl"], "1 won");

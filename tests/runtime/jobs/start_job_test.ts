@@ -433,7 +433,7 @@ function contentsOf(directory: string): readonly unknown[] {
   return fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
 }
 
-const testOnLinux = Deno.build.os === "linux" ? test : Deno.test.ignore;
+const testOnLinux = Deno.build.os === "linux" ? landingTest : Deno.test.ignore;
 
 for (const [release, takeOver] of Object.entries(TAKEOVERS)) {
   for (const noticed of ["before its next write", "within a second", "although its note was deleted earlier"]) {
@@ -516,22 +516,25 @@ for (const [name, happen] of Object.entries(ACCIDENTS)) {
 // ---- Stray files ----
 
 for (const hasLackedFlock of Deno.build.os === "linux" ? [false, true] : []) {
-  test(`a holder keeps the files of users beside its lock${hasLackedFlock ? ", also where it has a socket" : ""}`, async () => {
-    const { directory, local, logged, runs, settle, work } = setUp();
-    const strays = [
-      ...["holder.bak", "holder.1", "holder.note.bak", "holder.note.1", "holder.db.bak", "holder-20270101.db"],
-      ...["holder.sock", "holder.202701011200.sock", "holder.0123456789ab.sock.bak"],
-    ];
-    fs.mkdirSync(directory);
-    for (const name of strays) fs.writeFileSync(`${directory}/${name}`, name);
-    if (hasLackedFlock) fs.writeFileSync(`${directory}/holder.db`, "");
-    for (const count of [1, 2]) {
-      const job = startJob(local, work("job"));
-      await runs(count);
-      await settle(job.close());
-    }
-    assertEquals([strays.map((name) => fs.readFileSync(`${directory}/${name}`, "utf8")), logged], [strays, []]);
-  });
+  landingTest(
+    `a holder keeps the files of users beside its lock${hasLackedFlock ? ", also where it has a socket" : ""}`,
+    async () => {
+      const { directory, local, logged, runs, settle, work } = setUp();
+      const strays = [
+        ...["holder.bak", "holder.1", "holder.note.bak", "holder.note.1", "holder.db.bak", "holder-20270101.db"],
+        ...["holder.sock", "holder.202701011200.sock", "holder.0123456789ab.sock.bak"],
+      ];
+      fs.mkdirSync(directory);
+      for (const name of strays) fs.writeFileSync(`${directory}/${name}`, name);
+      if (hasLackedFlock) fs.writeFileSync(`${directory}/holder.db`, "");
+      for (const count of [1, 2]) {
+        const job = startJob(local, work("job"));
+        await runs(count);
+        await settle(job.close());
+      }
+      assertEquals([strays.map((name) => fs.readFileSync(`${directory}/${name}`, "utf8")), logged], [strays, []]);
+    },
+  );
 }
 
 // ---- Older directories ----

@@ -111,28 +111,34 @@ Deno.test("an addition that the next leader will complete is not reported as rej
     assertEquals(leader.status().configuration.voters, [1, 2, 3, 4]);
   }));
 
-Deno.test("a leader that is demoted with a long timeout transfers leadership first", () =>
-  withCluster(3, { electionMs: 30_000, heartbeatMs: 1_000 }, async (cluster) => {
-    await cluster.clock.advance(60_000);
-    const leader = await cluster.leader();
-    const startedAt = cluster.clock.now();
-    const changed = await cluster.waitFor(
-      leader.changeMembers({ learners: new Map([[leader.id, `node-${leader.id}`]]) }),
-    );
-    assertEquals(right(changed).learners, [leader.id]);
-    right(await cluster.waitFor(leader.propose(1)));
-    assertLess(cluster.clock.now() - startedAt, 5_000);
-  }));
+landingTest(
+  "a leader that is demoted with a long timeout transfers leadership first",
+  () =>
+    withCluster(3, { electionMs: 30_000, heartbeatMs: 1_000 }, async (cluster) => {
+      await cluster.clock.advance(60_000);
+      const leader = await cluster.leader();
+      const startedAt = cluster.clock.now();
+      const changed = await cluster.waitFor(
+        leader.changeMembers({ learners: new Map([[leader.id, `node-${leader.id}`]]) }),
+      );
+      assertEquals(right(changed).learners, [leader.id]);
+      right(await cluster.waitFor(leader.propose(1)));
+      assertLess(cluster.clock.now() - startedAt, 5_000);
+    }),
+);
 
-Deno.test("a leader that demotes itself waits for a new voter for as long as its caller allows", () =>
-  withCluster(3, { requestTimeoutMs: 1_000 }, async (cluster) => {
-    const leader = await cluster.leader();
-    const changes = { add: new Map([[4, "node-4"]]), learners: new Map([[leader.id, `node-${leader.id}`]]) };
-    const outcome = leader.changeMembers(changes, { timeoutMs: 10_000 });
-    await cluster.clock.advance(3_000);
-    await cluster.start(4, { join: true });
-    assertEquals(right(await cluster.waitFor(outcome)).voters, [1, 2, 3, 4].filter((id) => id !== leader.id));
-  }));
+landingTest(
+  "a leader that demotes itself waits for a new voter for as long as its caller allows",
+  () =>
+    withCluster(3, { requestTimeoutMs: 1_000 }, async (cluster) => {
+      const leader = await cluster.leader();
+      const changes = { add: new Map([[4, "node-4"]]), learners: new Map([[leader.id, `node-${leader.id}`]]) };
+      const outcome = leader.changeMembers(changes, { timeoutMs: 10_000 });
+      await cluster.clock.advance(3_000);
+      await cluster.start(4, { join: true });
+      assertEquals(right(await cluster.waitFor(outcome)).voters, [1, 2, 3, 4].filter((id) => id !== leader.id));
+    }),
+);
 
 Deno.test("a leader whose own demotion is refused keeps leading", () =>
   withCluster(3, {}, async (cluster) => {

@@ -4,7 +4,7 @@ import type { MemberChanges } from "../../../../effects/runtime/node/contract/ra
 import { runPlan, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { addressOf } from "../../../../effects/testing/sim/simulated_host/environment.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
-import { longTest } from "../../../support/long.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
 
@@ -60,7 +60,7 @@ async function tryChange(kind: string, asked: keyof Ids, seed: number): Promise<
   assertEquals(world.changePauses.counted, { excused: 0, verified: 1 });
 }
 
-longTest("every kind of membership change pauses writes only briefly", async () => {
+releaseTest("every kind of membership change pauses writes only briefly", async () => {
   for (let seed = 1; seed <= times(10, 1); seed++) {
     for (const kind of Object.keys(KINDS)) {
       for (const asked of ["leader", "first"] as const) await tryChange(kind, asked, seed);
@@ -68,7 +68,7 @@ longTest("every kind of membership change pauses writes only briefly", async () 
   }
 });
 
-longTest("only another injected fault excuses the pause of a membership change", async () => {
+releaseTest("only another injected fault excuses the pause of a membership change", async () => {
   for (const crashes of [0, 30]) {
     const total = { excused: 0, verified: 0 };
     for (let seed = 1; seed <= times(20, 1); seed++) {
