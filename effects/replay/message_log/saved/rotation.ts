@@ -5,15 +5,16 @@
 // mean something else: the files of different nodes, or of separate runs.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
-import type { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../common/lazy_list.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
+import { resolveRpcs } from "../foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../hints/hint.ts";
 import { type Events, type LogEvent, messageOf, NodeNames, writerOf } from "../log_event.ts";
 import { EventPacker } from "../packed_events.ts";
 import { writersOf } from "../sections.ts";
+import { splitRuns } from "../split_runs.ts";
 import { TestReader } from "../test_output.ts";
-import { type Generation, isCurrent, rotationsIn } from "./file_names.ts";
+import { type Generation, isCurrent, patternOf, rotationsIn } from "./file_names.ts";
 import { type Opening, openingOf } from "./opening.ts";
 import { type LogPart, type Passes, SavedLog } from "./saved_log.ts";
 
@@ -28,6 +29,12 @@ interface Candidate extends Generation {
   readonly opening: Opening;
 }
 
+interface Part extends Generation {
+  /** If one node of another implementation wrote the file: what it has in common with the other nodes' files. */
+  readonly peerKey?: string;
+  readonly beginsRun?: boolean;
+}
+
 /** Smaller times count from the start of a process, or have no year. */
 const MIN_UNIX_MS = 1e11;
 
@@ -36,17 +43,25 @@ const MIN_REPEATED_MESSAGES = 3;
 
 export function* findLogs(names: readonly string[], maxLineChars?: number): Passes<FoundLogs> {
   const logOf = (parts: readonly LogPart[]): SavedLog => new SavedLog(parts, maxLineChars);
-  const logs: SavedLog[] = [];
+  const chains: (readonly Part[])[] = [];
   const doubts = new Map<number, string>();
   for (const generations of rotationsIn(names)) {
     const candidates: Candidate[] = [];
     for (const one of generations.length > 1 ? generations : []) {
       candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
     }
-    const chains = generations.length > 1 ? yield* chainsOf(inOrder(candidates), logOf, doubts) : [generations];
-    logs.push(...chains.map(logOf));
+    chains.push(...generations.length > 1 ? yield* chainsOf(inOrder(candidates), logOf, doubts) : [generations]);
   }
-  return { logs: logs.sort((a, b) => a.index - b.index), doubts };
+  return { logs: splitWithPeers(chains).map(logOf).sort((a, b) => a.index - b.index), doubts };
+}
+
+/** The files of one node may not show that a new run has begun, while those of another node do. */
+function splitWithPeers(chains: readonly (readonly Part[])[]): readonly (readonly Part[])[] {
+  const keys = new Set(chains.flatMap(([{ beginsRun, peerKey }]) => beginsRun ? peerKey ?? [] : []));
+  return chains.flatMap((chain) => {
+    const starts = chain.flatMap(({ peerKey = "" }, i) => i === 0 || keys.has(peerKey) ? i : []);
+    return starts.map((start, i) => chain.slice(start, starts[i + 1]));
+  });
 }
 
 /** Omits the empty files. Some programs number their files upwards, so times decide if each rotated file has one. */
@@ -72,7 +87,7 @@ function* chainsOf(
   candidates: readonly Candidate[],
   logOf: (parts: readonly LogPart[]) => SavedLog,
   doubts: Map<number, string>,
-): Passes<readonly (readonly LogPart[])[]> {
+): Passes<readonly (readonly Part[])[]> {
   const isNative = candidates.some(({ opening: { kind } }) => kind === "header" || kind === "steps");
   const names = new NodeNames();
   const contents: Content[] = [];
@@ -86,7 +101,7 @@ function* chainsOf(
   const areNodes = writers.filter(({ length }) => length > 0).length > 1 &&
     new Set(writers.flat()).size === writers.flat().length && !(isNative && hasCurrent);
   if (areNodes) return candidates.map((one) => [one]);
-  const chains: Candidate[][] = [];
+  const chains: (Candidate & Part)[][] = [];
   let progress = new Progress();
   for (const [i, one] of candidates.entries()) {
     const chain = chains.at(-1) ?? [];
@@ -96,9 +111,11 @@ function* chainsOf(
       chains.unshift([one]);
       continue;
     }
-    const isNewRun = !isNative && progress.isAheadOf(contents[i].events) &&
+    const isOfOneNode = !isNative && writers[i].length <= 1;
+    const isNewRun = !isNative && progress.isAheadOf(contents[i].events, isOfOneNode) &&
       !(contents[i].hasTitle && writers[i].length === 1);
-    if (isNewRun && !contents[i].hasTitle && !contents[i].hasVoters) {
+    const before = isNewRun ? contents.slice(i - chain.length, i) : [];
+    if (isNewRun && !isSeparateRun(before, contents[i])) {
       doubts.set(
         one.file,
         `${one.name} seems to begin a new run, so it is checked apart from ${previous?.name}. ` +
@@ -106,10 +123,11 @@ function* chainsOf(
       );
     }
     const hasLog = chain.some(({ opening: { kind } }) => kind !== "text");
+    const part = { ...one, ...isOfOneNode && { peerKey: `${patternOf(one.name)} ${one.number} ${one.date}` } };
     if (previous === undefined || isNewRun || (one.opening.kind === "header" && hasLog)) {
-      chains.push([one]);
+      chains.push([{ ...part, beginsRun: isNewRun }]);
       progress = new Progress();
-    } else chain.push(one);
+    } else chain.push(part);
     if (!isNative) progress.add(contents[i].events);
   }
   return chains;
@@ -137,37 +155,87 @@ function* contentOf(log: SavedLog, names: NodeNames): Passes<Content> {
   return { events: packer.events, hasTitle, hasVoters };
 }
 
+/** Whether a file would also begin a new run if it were appended to the files before it. */
+function isSeparateRun(before: readonly Content[], { events, hasTitle, hasVoters }: Content): boolean {
+  if (hasTitle || hasVoters) return true;
+  const { runs } = resolveRpcs([...before.map(({ events }) => events), events]);
+  const count = (some: readonly Events[]): number => splitRuns(LazyList.concat(some)).length;
+  return count(runs) >= count(runs.slice(0, -1)) + count(runs.slice(-1));
+}
+
+/** What a message, or a node's report of its role, shows of a run. */
+interface Sign {
+  readonly term: number;
+  readonly phase: "preVote" | "election" | "append" | "other";
+  readonly hasLeader: boolean;
+  readonly commit: number;
+  /** The index that it commits or acknowledges. */
+  readonly index: number;
+  /** The role that the node reports. */
+  readonly role?: "candidate" | "leader";
+}
+
 /** How far a run has come. */
 class Progress {
   #term = 0;
   #leaderTerm = 0;
   #commit = 0;
+  #reportedTerm = 0;
 
   add(events: Events): void {
-    for (const message of messagesIn(events)) {
-      if (!message.type.includes("PreVote")) this.#term = Math.max(this.#term, message.term);
-      if (isFromLeader(message)) this.#leaderTerm = Math.max(this.#leaderTerm, message.term);
-      if ("commit" in message) this.#commit = Math.max(this.#commit, message.commit);
+    for (const { commit, hasLeader, phase, role, term } of signsIn(events)) {
+      if (role !== undefined) this.#reportedTerm = Math.max(this.#reportedTerm, term);
+      if (phase !== "preVote") this.#term = Math.max(this.#term, term);
+      if (hasLeader) this.#leaderTerm = Math.max(this.#leaderTerm, term);
+      this.#commit = Math.max(this.#commit, commit);
     }
   }
 
-  /** Whether the events begin with messages that this run has left behind. */
-  isAheadOf(events: Events): boolean {
-    const first = [...messagesIn(events).slice(0, MIN_REPEATED_MESSAGES)];
-    return first.some(({ type }) => type.includes("Vote") || type === "Append") &&
-      first.every((message) => this.#hasPassed(message));
+  /** Whether the events begin with what this run has left behind. */
+  isAheadOf(events: Events, isOfOneNode: boolean): boolean {
+    const first = [...signsIn(events).slice(0, MIN_REPEATED_MESSAGES)];
+    // Unlike a message, a node's report in its own file cannot be late.
+    if (isOfOneNode && first.at(0)?.role !== undefined) {
+      const [{ phase, role, term }] = first;
+      const campaignsAgain = role === "candidate" && phase === "election" && term === this.#term;
+      return campaignsAgain || term < this.#reportedTerm || this.#hasPassed(first[0]);
+    }
+    return first.some(({ phase }) => phase !== "other") && first.every((sign) => this.#hasPassed(sign));
   }
 
-  #hasPassed(message: PeerMessage): boolean {
-    if (message.type.includes("Vote")) return message.term < this.#term || message.term <= this.#leaderTerm;
-    const isAck = message.type === "AppendResponse" && O.isNone(message.hint);
-    const index = isAck ? message.index : "commit" in message ? message.commit : 0;
-    return message.term < this.#term || (message.term === this.#term && index <= 1 && index < this.#commit);
+  #hasPassed({ index, phase, term }: Sign): boolean {
+    if (phase === "preVote" || phase === "election") return term < this.#term || term <= this.#leaderTerm;
+    return term < this.#term || (term === this.#term && index <= 1 && index < this.#commit);
   }
 }
 
-function messagesIn(events: Events): LazyList<PeerMessage> {
-  const requestOf = (event: LogEvent): PeerMessage | null =>
-    "rpc" in event.happened ? event.happened.rpc.request : messageOf(event);
-  return events.map(requestOf).filter((message) => message !== null);
+function signsIn(events: Events): LazyList<Sign> {
+  return events.map(signOf).filter((sign) => sign !== null);
+}
+
+function signOf(event: LogEvent): Sign | null {
+  const { happened } = event;
+  if ("status" in happened) {
+    const { isStart, role, soughtTerm, term = soughtTerm } = happened.status;
+    if (term === undefined || isStart || (role !== "candidate" && role !== "leader")) return null;
+    const phase = soughtTerm === undefined ? "election" : "preVote";
+    return { term, phase, hasLeader: role === "leader", commit: 0, index: 0, role };
+  }
+  const message = "rpc" in happened ? happened.rpc.request : messageOf(event);
+  if (message === null) return null;
+  const { term, type } = message;
+  const commit = "commit" in message ? message.commit : 0;
+  return {
+    term,
+    phase: type.includes("PreVote")
+      ? "preVote"
+      : type.includes("Vote")
+      ? "election"
+      : type === "Append"
+      ? "append"
+      : "other",
+    hasLeader: isFromLeader(message),
+    commit,
+    index: type === "AppendResponse" && O.isNone(message.hint) ? message.index : commit,
+  };
 }
