@@ -8,13 +8,11 @@ import { concatBytes } from "../../../effects/runtime/bytes.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { testsThatNeed } from "../../support/permissions.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
 import type { Files } from "../message_log/recorded_runs.ts";
 import { elect } from "../message_log/tinykv_lines.ts";
 import { dockerRecords, gzipped, journalRecord, type Lines, timeAt, utf16, wrapped, writeFiles } from "./forms.ts";
-
-const test = testsThatNeed("read", "write");
 
 function linesOf(files: Files): Record<string, Lines> {
   return Object.fromEntries([...files].map(([name, text]) => [name, text.trim().split("\n")]));
@@ -51,7 +49,7 @@ async function replay(...args: readonly string[]): Promise<readonly [code: numbe
 
 // ---- Collectors ----
 
-Deno.test("the parts of a long line are joined, also if another stream comes between them", () => {
+landingTest("the parts of a long line are joined, also if another stream comes between them", () => {
   const lines = concatenation("x y".repeat(12_000));
   const error = JSON.stringify({ log: "a warning\n", stream: "stderr", time: timeAt(0) });
   assertEquals(check(lines.flatMap((line, i) => dockerRecords(line, i).flatMap((part) => [part, error]))), "passed");
@@ -124,7 +122,7 @@ Deno.test("rotated names are ordered from the oldest, and other numbered names s
   }
 });
 
-Deno.test("a file may be rotated at any byte", async () => {
+landingTest("a file may be rotated at any byte", async () => {
   const text = CORRECT.n2.join("\n");
   for (let at = text.indexOf("\n") + 3; at < text.length; at += 311) {
     const [older, newer] = [text.slice(0, at), text.slice(at)].map((part) => part.split("\n"));
@@ -159,18 +157,34 @@ Deno.test("numbered files of another Raft may be those of its nodes, or of separ
   const twoLeaders = [...elect(1, 1, [0, 0], [2]), ...elect(3, 1, [0, 0], [2])];
   const byNode = [1, 2, 3].map((id) => [`raft.log.${id}`, twoLeaders.filter((line) => line.includes(` To:${id} `))]);
   assertMatch(await checkAll(Object.fromEntries(byNode)), /^failed .*two-leaders[^;]*$/);
-  const [first, second] = [elect(1, 1, [0, 0], [2, 3]), elect(2, 1, [0, 0], [1, 3])];
-  assertMatch(
-    await checkAll({ "raft.log.1": first, "raft.log": second }),
-    /^passed; incomplete raft.log seems to begin/,
-  );
-  assertEquals(
-    await checkAll({ "raft.log.1": first, "raft.log": ["raftfold: voters 1 2 3", ...second] }),
-    "passed; passed",
-  );
+  const runs = { "raft.log.1": elect(1, 1, [0, 0], [2, 3]), "raft.log": elect(2, 1, [0, 0], [1, 3]) };
+  assertEquals(await checkAll(runs), "passed; passed");
+  // Here only node 3 has certainly forgotten its vote.
+  const [first, second] = [elect(1, 1, [0, 0], [3]), elect(2, 1, [0, 0], [3])];
+  assertMatch(await checkAll({ "raft.log.1": first, "raft.log": second }), /; incomplete raft.log seems to begin/);
+  const stated = (lines: Lines): Lines => ["raftfold: voters 1 2 3", ...lines];
+  assertEquals(await checkAll({ "raft.log.1": stated(first), "raft.log": stated(second) }), "passed; passed");
 });
 
-test("every command reads a rotated log of Docker", async () => {
+Deno.test("nodes that rename their previous logs on each start are not accused", async () => {
+  const said = (id: number, ...roles: readonly string[]): Lines =>
+    roles.map((role) => `raft2026/01/31 12:00:00 INFO: ${id} became ${role} at term 1`);
+  // Only the files of node 1 show that the term has begun again.
+  const byNode = {
+    ...{ "n1.log.1": said(1, "candidate"), "n1.log": said(1, "candidate", "leader") },
+    ...{ "n2.log.1": said(2, "candidate", "leader"), "n2.log": said(2, "follower") },
+  };
+  assertMatch(await checkAll(byNode), /^(?!.*two-leaders).*n1.log seems to begin a new run/);
+});
+
+Deno.test("runs that begin alike are joined by the few messages in which they differ", async () => {
+  const [a, b] = [new Processes().lead(1, "a"), new Processes().lead(1, "b")].map(({ files }) => linesOf(files));
+  const named = (run: Record<string, Lines>, prefix: string): (readonly [string, Lines])[] =>
+    Object.entries(run).map(([name, lines]) => [prefix + name, lines]);
+  assertEquals(await checkAll(Object.fromEntries([...named(a, "a-"), ...named(b, "b-")])), "passed; passed");
+});
+
+landingTest("every command reads a rotated log of Docker", async () => {
   const saved = Object.entries(CORRECT).flatMap(([name, lines]) => {
     const records = lines.flatMap((line, i) => dockerRecords(line, i));
     return [[`${name}/${name}-json.log.1`, records.slice(0, 9)], [`${name}/${name}-json.log`, records.slice(9)]];
@@ -189,7 +203,7 @@ test("every command reads a rotated log of Docker", async () => {
 
 const NAMED = { "n1.jsonl": CORRECT.n1, "n2.jsonl": CORRECT.n2, "n3.jsonl": CORRECT.n3 };
 
-test("each file of a directory is checked, or named with the reason", async () => {
+landingTest("each file of a directory is checked, or named with the reason", async () => {
   const harmless = folderWith({ ...NAMED, "stderr.log": [], "cluster.json": ['{"nodes":[1,2,3]}'] });
   const { code, out } = await run("replay", "--strict", harmless);
   assertEquals(code, 0);
@@ -218,7 +232,7 @@ test("each file of a directory is checked, or named with the reason", async () =
   }
 });
 
-test("only --strict fails a host's mistake that breaks no safety rule", async () => {
+landingTest("only --strict fails a host's mistake that breaks no safety rule", async () => {
   const cluster = new Processes().lead(1, "a");
   cluster.start(2, "n2", emptyNode(2));
   const { n1, n2, n3 } = linesOf(cluster.give(2, { type: "Tick", random: 0.5 }).files);
@@ -229,7 +243,7 @@ test("only --strict fails a host's mistake that breaks no safety rule", async ()
   assertMatch((await replay(faulty)).join(" "), /^1 Verdict: failed: the run breaks two-votes/);
 });
 
-test("the verdict on recordings says that no safety rule was checked, and its advice works", async () => {
+landingTest("the verdict on recordings says that no safety rule was checked, and its advice works", async () => {
   const [recordings, log] = [tempDirectory(), `${tempDirectory()}/log.jsonl`];
   await run("export", folderWith(NAMED), "--out", recordings);
   const [code, last] = await replay("--strict", "--unfinished", recordings);
@@ -241,7 +255,7 @@ test("the verdict on recordings says that no safety rule was checked, and its ad
 
 // ---- Limits ----
 
-Deno.test("a line beyond the limit is refused, and never checked in part", async () => {
+landingTest("a line beyond the limit is refused, and never checked in part", async () => {
   const lines = concatenation("x".repeat(3_000_000));
   const outcomeOf = (lines: Lines) =>
     replayLogs([{ name: "log", open: () => [lines], maxLineChars: 2_000_000 }])
@@ -254,4 +268,12 @@ Deno.test("a line beyond the limit is refused, and never checked in part", async
 Deno.test("an impossible length of an omitted payload is refused", () => {
   const result = checkLog(['{"nodes":[1]}', '{"type":"Propose","entries":[{"data":{"length":1000000000000}}]}']);
   assertMatch(E.isLeft(result) ? result.left.message : "", /^log:2: .*length/);
+});
+
+Deno.test("a header with too many nodes is refused", () => {
+  const result = checkLog([
+    JSON.stringify({ nodes: Array.from({ length: 1_001 }, (_, i) => i + 1) }),
+    '{"type":"Beat"}',
+  ]);
+  assertMatch(E.isLeft(result) ? result.left.message : "", /^log:1: a header may list 1000 nodes, got 1001/);
 });

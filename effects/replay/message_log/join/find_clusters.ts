@@ -49,7 +49,7 @@ export function findClusters(outlines: readonly Outline[]): readonly FoundCluste
     ready.forEach(tie);
     open = open.filter((one) => !ready.has(one));
   }
-  if (!hasRivals) uniteConsecutive(outlines, clusters);
+  if (!hasRivals && clusters.all.length > 1) uniteConsecutive(outlines, clusters);
   const tangled = new Set(entangled.map((one) => clusters.of(one)));
   return [...groupBy(parts, ([first]) => clusters.of(first))].flatMap(([cluster, own]) => {
     const fit = fitTogether(own);
@@ -143,20 +143,28 @@ function tiesOf(
     return expected.length > 0 && expected.every(({ senders }) => senders.size === 0);
   };
   const samples = [...new Set(outlines.flatMap(({ received }) => received))];
-  const unique = new Set(samples.filter(({ senders }) => new Set([...senders].map((one) => parts.of(one))).size === 1));
+  const origins = new Map(samples.map((one) => [one, new Set([...one.senders].map((sender) => parts.of(sender)))]));
   const ties = outlines
     .flatMap((receiver) => {
-      const certain = [...new Set(receiver.received)].filter((sample) => unique.has(sample));
+      const certain = [...new Set(receiver.received)].filter((sample) => origins.get(sample)?.size === 1);
       const bySender = groupBy(certain, ({ senders: [sender] }) => sender);
       return [...bySender].map(([sender, { length }]) => ({ receiver, sender, length }));
     })
     .filter(({ receiver, sender }) => !denies(sender, receiver))
     .sort((a, b) => b.length - a.length)
     .map(({ receiver, sender }): Tie => [receiver, sender]);
-  const senders = new Map<Cluster, Set<Cluster>>();
-  for (const [receiver, sender] of ties) entryOf(senders, parts.of(receiver), () => new Set()).add(parts.of(sender));
+  // If two runs begin alike, both have sent the first messages. Several of those also count as the opposite direction.
+  const sendersTo = (part: Cluster): ReadonlySet<Cluster> => {
+    const [once, confirmed] = [new Set<Cluster>(), new Set<Cluster>()];
+    for (const sample of new Set(part.flatMap(({ received }) => received))) {
+      const possible = origins.get(sample) ?? new Set();
+      for (const one of possible) (possible.size === 1 || once.has(one) ? confirmed : once).add(one);
+    }
+    return confirmed;
+  };
+  const senders = new Map<Cluster, ReadonlySet<Cluster>>();
   const isMutual = ([receiver, sender]: Tie): boolean =>
-    senders.get(parts.of(sender))?.has(parts.of(receiver)) === true;
+    entryOf(senders, parts.of(sender), () => sendersTo(parts.of(sender))).has(parts.of(receiver));
   return { mutual: ties.filter(isMutual), oneWay: ties.filter((one) => !isMutual(one)) };
 }
 
