@@ -96,3 +96,4 @@ import "../replay/viewer/server_test.ts";
 import "../replay/viewer/step_details_test.ts";
 import "../replay/viewer/url_fragment_test.ts";
 import "../replay/viewer/view_test.ts";
+import "../replay/work/growth_test.ts";

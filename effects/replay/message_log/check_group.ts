@@ -405,11 +405,13 @@ class GroupCheck implements GroupResult {
   /** Adds the leaders that share a term with another, but have shown in no message. */
   #listRivalLeaders(): void {
     const byTerm = groupBy([...this.leaders, ...this.#elected], ({ term }) => term);
+    const listed = new Set(this.leaders.map(({ node, term }) => `${node} ${term}`));
     for (const one of this.#elected) {
-      const hasRival = byTerm.get(one.term)?.some(({ node }) => node !== one.node);
-      if (hasRival && !this.leaders.some(({ node, term }) => node === one.node && term === one.term)) {
-        this.leaders.push(one);
+      if (listed.has(`${one.node} ${one.term}`) || !byTerm.get(one.term)?.some(({ node }) => node !== one.node)) {
+        continue;
       }
+      listed.add(`${one.node} ${one.term}`);
+      this.leaders.push(one);
     }
     this.leaders.sort((a, b) => a.line - b.line);
   }

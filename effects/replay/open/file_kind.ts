@@ -33,9 +33,9 @@ async function readFirstLine(path: string): Promise<string> {
 /** The first bytes of a file's contents. An unreadable file has none, and is reported when it is read in full. */
 export async function contentHead(path: string, length: number = HEAD_BYTES): Promise<Bytes> {
   try {
-    const head = await readFirstBytes(path, length);
-    if (!isGzip(head) && head[0] !== 0) return head;
-    for await (const chunk of readChunks(path, isGzip(head))) {
+    const head = await readFirstBytes(path);
+    if (!isGzip(head) && head[0] !== 0) return head.subarray(0, length);
+    for await (const chunk of readChunks(path, head)) {
       const rest = withoutLeadingZeros(chunk);
       if (rest.length > 0) return rest.subarray(0, length);
     }

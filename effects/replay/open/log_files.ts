@@ -76,12 +76,12 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readFileLines(path: string, longest: number): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ fatal: false, longest });
-  const compressed = isGzip(await readFirstBytes(path, 2));
+  const head = await readFirstBytes(path);
   try {
-    for await (const chunk of readChunks(path, compressed)) yield text.push(chunk);
+    for await (const chunk of readChunks(path, head)) yield text.push(chunk);
   } catch (error) {
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
-    if (!compressed) throw new BadInput(`${path}: ${describeFileError(error)}.`);
+    if (!isGzip(head)) throw new BadInput(`${path}: ${describeFileError(error)}.`);
   }
   yield text.end();
 }

@@ -14,8 +14,11 @@ export async function* readLines(
   count: ReadCount = { bytes: 0 },
   options: TextLinesOptions = {},
 ): AsyncGenerator<readonly string[]> {
-  await checkFile(path, options);
-  const compressed = isGzip(await readFirstBytes(path, 2));
+  const head = await readFirstBytes(path).catch(async (error) => {
+    await checkFile(path);
+    throw error;
+  });
+  if (head.length === 0) await checkFile(path, options);
   const text = new TextLines(options);
   let line = 0;
   const fail = (what: string): never => {
@@ -23,7 +26,7 @@ export async function* readLines(
   };
   let last: readonly string[] = [];
   try {
-    for await (const chunk of readChunks(path, compressed, count)) {
+    for await (const chunk of readChunks(path, head, count)) {
       const lines = text.push(chunk);
       yield lines;
       line += lines.length;
@@ -33,7 +36,7 @@ export async function* readLines(
     if (error instanceof BadInput) throw error;
     if (isInstance(error, TypeError)) fail("this is not UTF-8 text. Copy the file again.");
     const why = reasonOf(error);
-    if (compressed) fail(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
+    if (isGzip(head)) fail(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
     fail(`cannot be read (${why}). Check the file and its permissions.`);
   }
   if (last.length > 0) yield last;

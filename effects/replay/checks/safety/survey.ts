@@ -16,6 +16,7 @@ import type {
   RequestVote,
 } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
+import { countUpTo } from "../../common/binary_search.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
@@ -50,6 +51,12 @@ interface TermSurvey {
   firstProposed: number;
 }
 
+interface OrderedTerm extends Pick<TermSurvey, "leader"> {
+  readonly term: number;
+  /** The highest index of this term and all earlier ones. */
+  readonly index: number;
+}
+
 /** Collects the properties of one cluster's log. */
 export class Survey {
   readonly nodes = new Set<NodeId>();
@@ -82,6 +89,8 @@ export class Survey {
 
   readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
   readonly #terms = new Map<number, TermSurvey>();
+  /** Set on first use, when the survey has ended. */
+  #orderedTerms: readonly OrderedTerm[] | undefined;
   readonly #proposals = new Set<number | null>();
   /** An upper bound on each node's term at the first line: the lowest term in which it answered a logged request. */
   readonly #initialTerms = new Map<NodeId, number>();
@@ -173,11 +182,9 @@ export class Survey {
    * `receiver` has lost messages, the logs of the others are still known.
    */
   creditLostMessages(evidence: Evidence, after: number, upTo: number, receiver?: NodeId): Evidence {
-    let index = 0;
-    for (const [term, { lastIndex, leader }] of [...this.#terms].sort(([a], [b]) => a - b)) {
-      if (term > upTo) break;
-      index = Math.max(index, lastIndex);
-      if (term < after) continue;
+    const terms = this.#orderedTerms ??= this.#orderTerms();
+    const countTo = (limit: number): number => countUpTo(terms.length, (i) => terms[i].term, limit);
+    for (const { index, leader, term } of terms.slice(countTo(after - 1), countTo(upTo))) {
       evidence = updateTerm(evidence, term, { commit: index });
       for (const node of this.nodes) {
         if (leader !== null && node !== leader) evidence = creditVote(evidence, { from: node, to: leader, term });
@@ -188,6 +195,12 @@ export class Survey {
       }
     }
     return evidence;
+  }
+
+  #orderTerms(): readonly OrderedTerm[] {
+    let index = 0;
+    return [...this.#terms].sort(([a], [b]) => a - b)
+      .map(([term, { lastIndex, leader }]) => ({ term, leader, index: index = Math.max(index, lastIndex) }));
   }
 
   /** The configuration entries that a cluster starts with change nothing. */

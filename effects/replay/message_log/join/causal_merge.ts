@@ -149,6 +149,8 @@ interface Sender {
   readonly remaining: ProcessLog[];
   /** The ranges of terms in which it may have taken steps that no log has. */
   readonly gaps: (readonly [first: number, last: number])[];
+  /** The highest term in them. */
+  lastGapTerm: number;
 }
 
 /** The events that need not wait go first. The others may do better by waiting for another copy of their message. */
@@ -200,7 +202,13 @@ class CausalMerge {
       own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
       const start = own[0].starts.get(id);
       const gaps = start === undefined || isEmpty(start) ? [] : [[0, start.term] as const];
-      this.#senders.set(id, { state: undefined, storedTerm: 0, remaining: own.toReversed(), gaps });
+      this.#senders.set(id, {
+        state: undefined,
+        storedTerm: 0,
+        remaining: own.toReversed(),
+        gaps,
+        lastGapTerm: gaps.at(0)?.[1] ?? 0,
+      });
     }
     const cursors = new Map(logs.map((log) => [log, new Cursor(log, this.#messages, step)]));
     for (const [log, cursor] of cursors) {
@@ -293,8 +301,9 @@ class CausalMerge {
   #mayBeLost({ from, term, type }: PeerMessage): boolean {
     // A pre-vote has a future term, and a forwarded request may have none.
     const hasOwnTerm = term > 0 && !type.includes("PreVote");
-    return this.#senders.get(from)?.gaps.findLast(([first, last]) => !hasOwnTerm || (first <= term && term <= last)) !==
-      undefined;
+    const { gaps = [], lastGapTerm = 0 } = this.#senders.get(from) ?? {};
+    if (!hasOwnTerm) return gaps.length > 0;
+    return term <= lastGapTerm && gaps.findLastIndex(([first, last]) => first <= term && term <= last) >= 0;
   }
 
   #advance(cursor: Cursor): void {
@@ -350,10 +359,9 @@ class CausalMerge {
       const restartTerm = sender.remaining.at(-1)?.starts.get(id)?.term ?? Infinity;
       const term = sender.state?.term ?? 0;
       // A process whose whole log is lost may have started in between, from the stored term.
-      sender.gaps.push([
-        Math.min(sender.storedTerm, restartTerm),
-        restartTerm < term || this.#losesTerms ? Infinity : restartTerm,
-      ]);
+      const last = restartTerm < term || this.#losesTerms ? Infinity : restartTerm;
+      sender.gaps.push([Math.min(sender.storedTerm, restartTerm), last]);
+      sender.lastGapTerm = Math.max(sender.lastGapTerm, last);
     }
     this.#running = this.#running.filter((one) => one !== cursor);
     this.#startLogs(cursor.successors);

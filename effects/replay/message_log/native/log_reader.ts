@@ -29,7 +29,7 @@ import {
   recordedHeaderStart,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
-import { type BootstrapArguments, type Node, partialNodeCodec } from "./node.ts";
+import { newNode, type Node, partialNodeCodec } from "./node.ts";
 import { plainMessage } from "./plain_message.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
 import { StatedLogs } from "./stated_logs.ts";
@@ -48,6 +48,9 @@ export function isRecordedStep(text: string): boolean {
 
 /** The limit of a `Date`. */
 const MAX_TIME_MS = 8.64e15;
+
+/** The reducer's time for a configuration grows with the cube of its size. */
+const MAX_HEADER_NODES = 1_000;
 
 /** Each ignored field costs another attempt to decode its line. */
 const MAX_IGNORED_FIELDS = 20;
@@ -106,7 +109,8 @@ export class LogReader implements EventReader {
   #lastText = "";
   /** The first line of the current object. */
   #line = 1;
-  #cluster: Pick<BootstrapArguments, "options" | "voters"> | null = null;
+  /** A new node of the latest header. The others differ only in their ids, and bootstrapping many voters is slow. */
+  #model: Node | null = null;
   /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
   #soleNode: NodeId | null = null;
   #hasImplicitReceiver = false;
@@ -262,13 +266,12 @@ export class LogReader implements EventReader {
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
-    this.#cluster = { options, voters };
-    // New nodes differ only in their ids. Sharing the rest keeps a header's cost linear in the number of its nodes.
-    let model: Node | undefined;
+    if (voters.length > MAX_HEADER_NODES) {
+      throw this.#failure(`a header may list ${MAX_HEADER_NODES} nodes, got ${voters.length}`);
+    }
+    const model = this.#model = this.#unwrap(newNode({ id: voters[0], options, voters }));
     const states = nodes.map((node, i) =>
-      isObject(node)
-        ? this.#start(voters[i], node)
-        : this.#register({ ...model ??= this.#start(voters[i], {}), id: voters[i] })
+      isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
     );
     this.headers.push({ line: this.#line, states, starts: new Map() });
     return states.map((state) => this.#stateEvent(state, null));
@@ -329,7 +332,7 @@ export class LogReader implements EventReader {
   }
 
   #addNode(id: NodeId): LogEvent {
-    if (this.#cluster !== null && this.interruptions.length === 0) {
+    if (this.#model !== null && this.interruptions.length === 0) {
       const known = listInWords([...this.#started]);
       throw this.#failure(
         `node ${id} is not in the header (${known}). If it joins later, add {"node":${id},"state":{}} before this line`,
@@ -366,8 +369,8 @@ export class LogReader implements EventReader {
   }
 
   #start(id: NodeId, state: unknown): Node {
-    const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
-    const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
+    const model = isId(id) && this.#model || this.#unwrap(newNode({ id, options: DEFAULT_OPTIONS, voters: [id] }));
+    const node = this.#unwrap(decodeLine(partialNodeCodec({ ...model, id }), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     const log = this.#statedLogs.share(node.log);
     return this.#register(log === node.log ? node : { ...node, log });
