@@ -25,7 +25,8 @@ function peersOf(leader: number): readonly number[] {
 /** Ten entries in each term, none of which is ever applied. */
 function elections(terms: number): Lines {
   return range(terms).flatMap((term) => {
-    const [leader, last] = [1 + term % 3, [10 * (term - 1), term - 1] as const];
+    const leader = 1 + term % 3;
+    const last: [number, number] = [10 * (term - 1), term - 1];
     return [
       ...peersOf(leader).map((to) => ask(leader, to, term, last)),
       ...peersOf(leader).map((to) => send(leader, to, term, last, new Array(10).fill("a"), last[0])),
