@@ -53,6 +53,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Votes from non-voters are counted. A popular TinyKV solution even counts votes from non-members, " +
       "and the course's tests miss it.",
     detector: MEMBERS,
+    caughtAt: 6,
     expected: ["An election has a majority of votes"],
   },
   {

@@ -98,6 +98,7 @@ export const RUNTIME: readonly Mutant[] = [
       events: [{ type: "memberChanges", at: 3_000, node: "leader", change: "demote" }],
       limit: 3,
     }),
+    caughtAt: 1,
     expected: ["A membership change pauses writes only briefly"],
   },
   {
