@@ -1,4 +1,5 @@
 // Lists the anomalies in a timeline, other than elections.
+import { groupBy } from "../../runtime/group_by.ts";
 import { listInWords } from "../../runtime/words.ts";
 import {
   describeMessage,
@@ -9,7 +10,7 @@ import {
   whyIgnored,
 } from "../common/describe.ts";
 import { pushTo } from "../common/push_to.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 import { findOverwrittenEntries } from "../timeline/index/commits.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
@@ -124,7 +125,14 @@ function narrateLargestGroups(
 }
 
 function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
-  for (const { before, end, last, leftOut, node, run } of runs) {
+  const isBreak = ({ end, leftOut }: TimelineRun): boolean => end === "gap" && leftOut === 0;
+  const broken = groupBy(runs.filter(isBreak), ({ node }) => node);
+  for (const [node, parts] of broken) {
+    const steps = parts.map(({ last }) => last);
+    const text = `After ${formatSteps(steps)}, node ${node} continues in a state that its logged steps do not explain.`;
+    narrator.say(0, text, steps);
+  }
+  for (const { before, end, last, leftOut, node, run } of runs.filter(({ node }) => !broken.has(node))) {
     if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins after its step ${before}.`);
     if (end === "gap") {
       narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);

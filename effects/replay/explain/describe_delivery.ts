@@ -90,6 +90,7 @@ export function describeRunEnd(
   { end, last, leftOut, node, why }: TimelineRun,
   at = "",
 ): string {
+  if (end === "gap" && leftOut === 0) return `has a gap in its log${at}`;
   if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
   const next = laterRun({ runs }, { last, node });
   const again = next === undefined ? "" : `; it restarted in step ${next.first}`;

@@ -123,7 +123,11 @@ function summarize(
 ): void {
   const [{ inferred, isComplete, leaderships }, campaigns] = [leadersOf(timeline), campaignsOf(timeline)];
   const unrecorded = inferred.filter(({ step }) => step !== null).length;
-  const changes = leaderships.filter(({ from }) => from !== null).length + unrecorded;
+  // A host that steps an old state may make its node win the same election twice.
+  const won = leaderships.filter(({ from }) => from !== null).map(({ node, run, term }) =>
+    `${node} ${run.run} ${term}`
+  );
+  const changes = new Set(won).size + unrecorded;
   narrator.say(
     0,
     `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${formatStartTime(timeline)}: ${

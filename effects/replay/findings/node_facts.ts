@@ -58,8 +58,10 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
       }
       if (next === undefined) continue;
 
-      const { commit, stable, term } = timeline.after(run.last);
-      const entries = Math.max(0, stable - next.run.state.log.last.index);
+      // A crash may cut off the write of a received snapshot, or of a new term.
+      const { applied, commit, pendingSnapshot, stable, term: lastTerm } = timeline.after(run.last);
+      const entries = Math.max(0, (O.isSome(pendingSnapshot) ? applied : stable) - next.run.state.log.last.index);
+      const term = next.run.state.term < lastTerm ? durableTerm(cluster, run) : lastTerm;
       // An empty directory is reported with the membership.
       if (next.run.state.term === 0 || (entries === 0 && next.run.state.term >= term)) continue;
       // A repair remembers what it has removed, so the node is safe to keep. A repair never lowers the term.
@@ -68,6 +70,15 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
       yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
     }
   }
+}
+
+/** The term of the last write in a run that was certainly durable, because a message that waited for it has arrived. */
+function durableTerm({ steps, timeline }: RecordedCluster, { first, last, node, state }: TimelineRun): number {
+  const { received, sent, waits } = steps.messages;
+  const write = sent.findLast((step, i) =>
+    step >= first && step <= last && waits[i] === 1 && received[i] > 0 && nodeAt(timeline, step) === node
+  );
+  return write === undefined ? state.term : timeline.columns.term[write - 1];
 }
 
 /** A process that is short of CPU keeps taking steps, but its timer is late. */

@@ -14,6 +14,8 @@ export interface RecordedCluster {
   readonly elections: readonly LeaderChange[];
   readonly leaderAt: (at: number) => NodeId | null;
   readonly timeoutMs: number;
+  /** A process is seen up to one tick before it crashes, and from up to one tick after it starts. */
+  readonly crashPrecisionMs: number;
   /** From the first leader to the final shutdown. Starting and stopping a cluster are not incidents. */
   readonly span: Span;
 }
@@ -39,6 +41,7 @@ export function indexCluster(timeline: Timeline): RecordedCluster {
     elections,
     leaderAt: (time) => leaderAt(timeline, time),
     timeoutMs,
+    crashPrecisionMs: 2 * Math.max(1, maxOf(all, ({ tickMs }) => tickMs || 1)),
     span,
   };
 }

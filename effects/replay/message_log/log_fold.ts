@@ -6,6 +6,8 @@ import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { isSelfAddressed } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
+import { isEqual } from "./hints/host_contract/recent_steps.ts";
+import { isJustStarted } from "./hints/host_contract/watcher.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
@@ -21,6 +23,23 @@ export interface LogStep {
   readonly at: number | null;
   /** The line of the message, or of its cause if the message was added for an instant disk. */
   readonly line: number;
+}
+
+/**
+ * What it means that a log states a node's state:
+ *
+ * - "start": it is the node's first.
+ * - "same": the node already has that state, as at the top of a new log file.
+ * - "restart": `start` may have returned it.
+ * - "jump": it is neither. The host has stepped an old state or changed it, or the log lacks some steps.
+ */
+export type StateKind = "start" | "same" | "restart" | "jump";
+
+/** `previous` is the result of the node's latest step, if it has taken one. */
+export function kindOfState(previous: Node | undefined, state: Node): StateKind {
+  if (previous === undefined) return "start";
+  if (isEqual(previous, state)) return "same";
+  return isJustStarted(state) ? "restart" : "jump";
 }
 
 /** The states of a log's nodes after the events so far. */

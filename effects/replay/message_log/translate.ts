@@ -2,6 +2,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import type { Version } from "../../runtime/wire/version.ts";
+import { entryOf } from "../common/entry_of.ts";
 import { PackedNumbers } from "../common/packed_numbers.ts";
 import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
@@ -9,6 +11,11 @@ import { recordsOf } from "../recording/write_run.ts";
 import type { Node } from "./native/node.ts";
 import type { LogStory } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
+import type { Findings } from "./findings.ts";
+import { isHostHint } from "./hints/host_contract/host_check.ts";
+import { RecentSteps } from "./hints/host_contract/recent_steps.ts";
+import type { LogEvent } from "./log_event.ts";
+import { kindOfState, type LogStep } from "./log_fold.ts";
 import { type LogSource, replayLogs } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
@@ -23,18 +30,60 @@ export interface LoggedNode {
   /** The result of checking the whole log. */
   readonly report: LogReport;
   readonly story: LogStory;
+  /** The same result as data. */
+  readonly findings: Findings;
   records(): Iterable<readonly PlacedRecord[]>;
+}
+
+/** What the checks have found in the message logs that `recordings` come from. */
+export function findingsBehind(recordings: readonly object[]): readonly Findings[] {
+  const isLogged = (one: object): one is LoggedNode => "findings" in one;
+  return [...new Set(recordings.filter(isLogged).map(({ findings }) => findings))];
 }
 
 /** A state of a node and the inputs that follow it. */
 interface RunPart {
   readonly node: Node;
   readonly line: number;
-  readonly run: number;
-  /** The number of earlier steps in the run. */
-  readonly before: number;
+  /** Whether it is the node's first state, or one that `start` may have returned. */
+  readonly isStart: boolean;
+  /** Whether no step is missing before it: the node has had the state shortly before, or the state is inferred. */
+  readonly isKnown: boolean;
   /** `ms` holds an index into the log's moments, which gives each event a record of its own. */
   readonly inputs: Input[];
+}
+
+/** Collects the parts of each node while a log is checked. */
+class RunParts {
+  readonly nodes = new Map<NodeId, RunPart[]>();
+  readonly moments = new Moments();
+  readonly #latest = new Map<NodeId, Node>();
+  readonly #recent = new RecentSteps<LogStep>();
+
+  /** Returns the number of earlier events. */
+  take({ at, happened, line, node: id }: LogEvent, steps: readonly LogStep[]): number {
+    const ms = this.moments.add(line, at);
+    const parts = entryOf(this.nodes, id, () => []);
+    if ("state" in happened) this.#addPart(parts, happened.state, line, happened.isInferred ?? false);
+    for (const step of steps) {
+      parts[parts.length - 1].inputs.push({ message: step.message, ms });
+      this.#latest.set(id, step.after);
+      this.#recent.add(step);
+    }
+    return ms;
+  }
+
+  #addPart(parts: RunPart[], node: Node, line: number, isInferred: boolean): void {
+    // A part without inputs is replaced by the next one.
+    const unused = parts.at(-1)?.inputs.length === 0 ? parts.pop() : undefined;
+    if (isInferred) {
+      parts.push({ line, isStart: parts.length === 0, isKnown: true, ...unused, node, inputs: [] });
+      return;
+    }
+    const kind = kindOfState(this.#latest.get(node.id), node);
+    if (kind === "same") return;
+    parts.push({ node, line, isStart: kind !== "jump", isKnown: this.#recent.find(node) !== null, inputs: [] });
+  }
 }
 
 /** The line and the time of each event, outside the heap. An event without a time has that of the previous one. */
@@ -69,6 +118,9 @@ interface LogTimes {
   readonly needsAlignment: boolean;
 }
 
+/** The first version of recordings in which each step has a time of its own, as each line of a log does. */
+export const EXACT_TIMES: Version = { major: 1, minor: 2 };
+
 const BATCH_SIZE = 256;
 const EVENTS_PER_CHECK = 4_096;
 
@@ -81,22 +133,17 @@ export async function translateLogs(
   test?: string,
   checkMemory: () => void = () => {},
 ): Promise<readonly LoggedNode[]> {
-  const collected: { readonly nodes: Map<NodeId, RunPart[]>; readonly moments: Moments }[] = [];
+  const collected: RunParts[] = [];
   const logs = await replayLogs(sources, () => {
-    const { moments, nodes } = collected[collected.push({ nodes: new Map(), moments: new Moments() }) - 1];
+    const parts = collected[collected.push(new RunParts()) - 1];
     return {
       test,
-      onEvent: ({ at, happened, line, node: id }, steps) => {
-        const ms = moments.add(line, at);
-        if (ms % EVENTS_PER_CHECK === 0) checkMemory();
-        const parts = nodes.get(id) ?? [];
-        nodes.set(id, parts);
-        if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));
-        for (const { message } of steps) parts[parts.length - 1].inputs.push({ message, ms });
+      onEvent: (event, steps) => {
+        if (parts.take(event, steps) % EVENTS_PER_CHECK === 0) checkMemory();
       },
     };
   }, { onProgress: checkMemory });
-  return logs.flatMap(({ report, story }, i) => {
+  return logs.flatMap(({ findings, report, story }, i) => {
     const [{ moments, nodes }, { file }] = [collected[i], report];
     const { firstTime } = moments;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
@@ -120,30 +167,48 @@ export async function translateLogs(
     const positionOf = (parts: readonly RunPart[]): number => story.joining.files.indexOf(fileOf(parts));
     // The order of the nodes determines the numbers of concurrent steps, so it follows the order of the given files.
     const ordered = listed.toSorted(([, a], [, b]) => positionOf(a) - positionOf(b));
+    const isAloneInFile = (parts: readonly RunPart[]): boolean =>
+      story.joining.isJoined && !impliesPeers(parts[0].node) &&
+      listed.every(([, other]) => other === parts || fileOf(other) !== fileOf(parts));
+    const stepsOldStates = findings.hints.some((hint) => isHostHint(hint) && hint.finding.mistake.kind === "old-state");
     return ordered.map(([id, parts]): LoggedNode => ({
-      name: nodes.size === 1 ? file : `${fileOf(parts)}/node-${id}`,
+      name: nodes.size === 1 ? file : isAloneInFile(parts) ? fileOf(parts) : `${fileOf(parts)}/node-${id}`,
       sequenced,
       timed: firstTime !== null,
       report,
       story,
-      records: () => batches(recordsWithPositions(placeOf, parts, times), checkMemory),
+      findings,
+      records: () => batches(recordsWithPositions(placeOf, numbered(parts, stepsOldStates), times), checkMemory),
     }));
   });
 }
 
-/** Creates the part that starts in `node`. A preceding part without inputs is removed, because this one replaces it. */
-function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: boolean): RunPart {
-  const unused = parts.at(-1)?.inputs.length === 0 ? parts.pop() : undefined;
-  if (unused !== undefined) return { ...unused, node, line: continuesRun ? unused.line : line };
-  const { before = 0, inputs = [], run = 0 } = parts.at(-1) ?? {};
-  return continuesRun
-    ? { node, line, run, before: before + inputs.length, inputs: [] }
-    : { node, line, run: run + 1, before: 0, inputs: [] };
+/** Whether `recordLog` writes this first state as a list of voters, which gives a state to each of them. */
+function impliesPeers({ configuration: { voters }, id, log, term }: Node): boolean {
+  return term === 0 && log.lastIndex === 0 && voters.length > 1 && voters.includes(id);
+}
+
+interface NumberedPart extends RunPart {
+  readonly run: number;
+  /** The number of earlier steps in the run. */
+  readonly before: number;
+}
+
+/** If a host steps old states, a state that the node has had before proves no restart. */
+function numbered(parts: readonly RunPart[], stepsOldStates: boolean): readonly NumberedPart[] {
+  let [run, steps] = [0, 0];
+  return parts.map((part) => {
+    if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) [run, steps] = [run + 1, 0];
+    else if (!part.isKnown) steps++; // at least one step is missing, which makes a gap in the recording
+    const before = steps;
+    steps += part.inputs.length;
+    return { ...part, run, before };
+  });
 }
 
 function* recordsWithPositions(
   placeOf: (line: number) => OrderedPlace,
-  parts: readonly RunPart[],
+  parts: readonly NumberedPart[],
   { moments, needsAlignment }: LogTimes,
 ): Generator<PlacedRecord> {
   // Clocks are aligned run by run, so each run needs a start time, and steps that are timed from that start.
@@ -153,7 +218,7 @@ function* recordsWithPositions(
   }
   const dateOf = (run: number) => O.map((ms: number) => new Date(ms).toISOString())(O.fromNullable(starts.get(run)));
   const runs = parts.map(({ before, inputs, node, run }): Run => ({
-    ...runOf(node, [], { run, sequence: run, began: dateOf(run) }),
+    ...runOf(node, [], { version: EXACT_TIMES, run, sequence: run, began: dateOf(run) }),
     before,
     inputs,
     ended: false,

@@ -17,6 +17,8 @@ export interface Block {
   readonly length: number;
   /** The state before the first step. */
   readonly node: Node;
+  /** Whether that state replaces the result of the previous step, although the run continues. */
+  readonly isJump?: boolean;
   readonly bytes: Bytes;
   /** How much of each payload is stored. */
   readonly payloads: Payloads;

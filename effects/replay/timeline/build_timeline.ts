@@ -76,7 +76,7 @@ async function readTracks(sources: readonly NodeRecording[], options: TimelineOp
   const nodes = new Set<NodeId>();
   for (const source of sources) {
     if (source.sharesId) nodes.clear();
-    const reading = new TrackBuilder(keys, options);
+    const reading = new TrackBuilder(keys, source, options);
     for await (const some of source.records(options.count)) for (const placed of some) reading.take(placed);
     const track = reading.finish();
     if (track === null) continue;
@@ -100,6 +100,11 @@ async function readTracks(sources: readonly NodeRecording[], options: TimelineOp
   };
 }
 
+/** Whether the states in a recording may be corrections of the reducer's, as in the run of another implementation. */
+export function hasInferredStates({ report, sequenced = false }: NodeRecording): boolean {
+  return report?.isIllustration ?? sequenced;
+}
+
 /** Replays one node's records into a track. */
 class TrackBuilder {
   readonly #replayer: Replayer;
@@ -113,9 +118,11 @@ class TrackBuilder {
   #known = false;
   /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
   #replacesState = false;
+  readonly #source: NodeRecording;
   readonly #options: TimelineOptions;
 
-  constructor(keys: MessageKeys, options: TimelineOptions) {
+  constructor(keys: MessageKeys, source: NodeRecording, options: TimelineOptions) {
+    this.#source = source;
     this.#options = options;
     const { keepEvery = KEEP_EVERY, step, verify = true } = options;
     this.#replayer = new Replayer({
@@ -146,14 +153,17 @@ class TrackBuilder {
     const [difference] = this.#replayer.differences;
     if (difference !== undefined) throw disagreementError(difference);
     if (record.type === "Gap") this.#replacesState = this.#known && record.steps === 0;
-    if (record.type === "Gap" && !this.#replacesState) this.#end("gap", { leftOut: record.steps });
+    if (record.type === "Gap" && !this.#replacesState) {
+      // A message log does not say how many steps it lacks.
+      this.#end("gap", { leftOut: this.#source.report === undefined ? record.steps : 0 });
+    }
     if (record.type === "End") this.#end("closed", { why: record.why });
     if (record.type === "Cut") this.#end("cut");
   }
 
   #setState(node: Node): void {
     this.#replacesState = false;
-    this.#track?.set(node);
+    this.#track?.set(node, !hasInferredStates(this.#source));
   }
 
   #end(end: RunEnd, more?: Parameters<Track["end"]>[1]): void {

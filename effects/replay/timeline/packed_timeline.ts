@@ -79,6 +79,11 @@ function dateOffset(tracks: readonly Track[], { at, numbers }: StepOrder): numbe
   return NaN;
 }
 
+/** The steps before which a host has replaced its node's state, without a restart and without a gap. */
+export function jumpsOf(timeline: Timeline): readonly number[] {
+  return timeline instanceof PackedTimeline ? timeline.jumps() : [];
+}
+
 class PackedTimeline implements Timeline {
   readonly nodes: readonly NodeId[];
   readonly length: number;
@@ -144,6 +149,11 @@ class PackedTimeline implements Timeline {
       }
     }
     return null;
+  }
+
+  jumps(): readonly number[] {
+    const { ordered: { numbers }, tracks } = this.#parts;
+    return tracks.flatMap(({ blocks }, t) => blocks.flatMap(({ first, isJump }) => isJump ? [numbers[t][first]] : []));
   }
 
   #stateAfter(t: number, local: number): Node {

@@ -139,7 +139,7 @@ export interface TimelineRun {
   readonly end: RunEnd;
   /** The error that stopped the node, if one was recorded. */
   readonly why?: string | undefined;
-  /** The number of unrecorded steps that follow, if the run ends at a gap. */
+  /** The number of unrecorded steps that follow, if the run ends at a gap. A message log gives 0, for unknown. */
   readonly leftOut: number;
   /** The file position at which the run starts. */
   readonly place: Place;

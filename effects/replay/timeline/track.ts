@@ -110,6 +110,7 @@ export class Track {
   /** The file position of each record. */
   readonly places: Place[] = [];
   readonly #writer = new BlockWriter();
+  #isJump = false;
 
   readonly #keys: MessageKeys;
   readonly #keepEvery: number;
@@ -131,9 +132,10 @@ export class Track {
     this.#writer.begin(this.length, run.state, run.payloads);
   }
 
-  /** Starts a new block from the state `node`. */
-  set(node: Node): void {
+  /** Starts a new block from the state `node`. `isJump` means that the host has replaced the node's state by it. */
+  set(node: Node, isJump = false): void {
     this.#endBlock();
+    this.#isJump = isJump;
     this.#writer.begin(this.length, node, this.runs[this.runs.length - 1].payloads);
   }
 
@@ -232,7 +234,8 @@ export class Track {
 
   #endBlock(): void {
     const block = this.#writer.end();
-    if (block !== null) this.blocks.push(block);
+    if (block !== null) this.blocks.push(this.#isJump ? { ...block, isJump: true } : block);
+    this.#isJump = false;
   }
 }
 

@@ -77,7 +77,8 @@ function* eventsOfRuns(timeline: Timeline): Generator<TimelineEvent> {
     const { end, first, last, leftOut, node, why } = run;
     if (first === 0) continue;
     const next = laterRun(timeline, run);
-    if (end === "gap") yield singleEvent("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
+    const missing = leftOut === 0 ? "Steps" : many(leftOut, "step");
+    if (end === "gap") yield singleEvent("stops", last, `${missing} of node ${node} not recorded`);
     else if (why !== undefined) yield singleEvent("stops", last, `Node ${node} stops with an error`);
     else if (end === "closed") yield singleEvent("stops", last, `Node ${node} is shut down`);
     else if (isOver(timeline, run)) {

@@ -346,23 +346,22 @@ interface Incident extends TimedCause {
   readonly episodes: readonly TimedCause[];
 }
 
-function mergeFacts(facts: readonly TimedCause[], { timeoutMs, end }: Evidence): readonly Incident[] {
+function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs, end }: Evidence): readonly Incident[] {
   const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
     .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
   // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
   const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause }));
-  const isNear = (a: number, b: number): boolean =>
-    a === b || Math.abs(a - b) <= THRESHOLDS.recoveryTimeouts * timeoutMs;
-  const endsAlike = (a: TimedCause, b: TimedCause): boolean =>
+  const isNear = (a: number, b: number, withinMs = THRESHOLDS.recoveryTimeouts * timeoutMs): boolean =>
+    a === b || Math.abs(a - b) <= withinMs;
+  const coincide = (a: TimedCause, b: TimedCause): boolean =>
     a.cause.type === "Crashed"
-      ? isNear(a.to, b.to)
-      : Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true;
+      ? isNear(a.from, b.from, crashPrecisionMs) && isNear(a.to, b.to, crashPrecisionMs)
+      : isNear(a.from, b.from) &&
+        (Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true);
   const simultaneous = groupBy(groups.keys(), (i) => {
-    const { cause, from } = spans[i];
+    const { cause } = spans[i];
     if (!("senders" in cause) && cause.type !== "Crashed") return i;
-    return spans.findIndex((other) =>
-      other.cause.type === cause.type && isNear(other.from, from) && endsAlike(other, spans[i])
-    );
+    return spans.findIndex((other) => other.cause.type === cause.type && coincide(other, spans[i]));
   });
   return [...simultaneous.values()].flatMap((indexes) => byLinks(indexes.flatMap((i) => groups[i]))).map((parts) => {
     const active = parts.map(({ from, to, activeMs }) => ({ from, to: activeMs === undefined ? to : from + activeMs }));

@@ -34,6 +34,8 @@ export interface Evidence {
   readonly votersAt?: (at: number) => readonly NodeId[];
   /** The longest election timeout of any node. */
   readonly timeoutMs: number;
+  /** How exact the times of crashes and restarts are. Default: the time in which a cluster recovers. */
+  readonly crashPrecisionMs?: number;
   /** The time at which the evidence ends. */
   readonly end: number;
 }

@@ -1,29 +1,34 @@
 // Names the rules of the contract that a host has broken, from a log with every input of its nodes.
-import type { NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
 import { describeDiagnosis } from "../../../checks/diagnosis.ts";
-import { entryOf } from "../../../common/entry_of.ts";
 import type { Hint } from "../../log_event.ts";
-import { isSameState } from "../../native/log_writer.ts";
 import { evidenceOf } from "../hint.ts";
 import { Membership } from "./membership.ts";
 import { breachOf, describeMistake, diagnoseMistake } from "./mistakes.ts";
 import { OverdueReports } from "./overdue.ts";
+import { RecentSteps } from "./recent_steps.ts";
 import { Restarts } from "./restarts.ts";
 import { hintKindOf } from "./rules.ts";
 import { Ticks } from "./ticks.ts";
 import { type Finding, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
 import { WrongReports } from "./wrong_reports.ts";
 
-/** A host that steps an old state has usually taken it just before. */
-const MAX_RECENT_STEPS = 32;
 const MIN_LOST_STEPS = 10;
 /** The later mistakes usually follow from the first. */
 const MAX_HINTS = 3;
 
+/** A hint about the host, with the facts behind its words. */
+export interface HostHint extends Hint {
+  readonly finding: Finding;
+}
+
+export function isHostHint<A extends Hint>(hint: A): hint is A & HostHint {
+  return "finding" in hint;
+}
+
 export class HostCheck {
   readonly #watchers: readonly Watcher[];
-  readonly #recent = new Map<NodeId, HostStep[]>();
+  readonly #recent = new RecentSteps();
   /** After this finding, the steps of the log no longer form one history. */
   #oldState: Finding | null = null;
   #isStopped = false;
@@ -31,6 +36,11 @@ export class HostCheck {
   /** `isJoined` means that the order of the steps was reconstructed from the logs of several processes. */
   constructor(isJoined: boolean) {
     this.#watchers = [new Restarts(isJoined), new Membership(), new WrongReports(), new OverdueReports(), new Ticks()];
+  }
+
+  /** Whether the host has stepped an old state. Its later changes of state then do not show that lines are missing. */
+  get hasOldState(): boolean {
+    return this.#oldState !== null;
   }
 
   started(node: Node, line: number): void {
@@ -43,8 +53,7 @@ export class HostCheck {
 
   stepped(step: HostStep): void {
     if (this.#isStopped) return;
-    const recent = entryOf(this.#recent, step.after.id, () => []);
-    if (step.after !== step.before && recent.push(step) > MAX_RECENT_STEPS) recent.shift();
+    this.#recent.add(step);
     for (const watcher of this.#watchers) watcher.stepped(step);
   }
 
@@ -54,11 +63,12 @@ export class HostCheck {
   }
 
   /** One hint for each mistake, in the order in which they began. */
-  finish(): readonly Hint[] {
+  finish(): readonly HostHint[] {
     const findings = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
     const ordered = findings.toSorted((a, b) => lineOf(a) - lineOf(b));
     const breaches = ordered.map(({ mistake }) => breachOf(mistake));
-    return ordered.flatMap(({ mistake, quotes }, i): readonly Hint[] => {
+    return ordered.flatMap((finding, i): readonly HostHint[] => {
+      const { mistake, quotes } = finding;
       const breach = breaches[i];
       if (breach === null || breaches.indexOf(breach) < i) return [];
       const diagnosis = diagnoseMistake(mistake);
@@ -68,24 +78,23 @@ export class HostCheck {
         evidence: evidenceOf(quotes),
         cause: describeDiagnosis(diagnosis),
         diagnosis,
+        finding,
       }];
     }).slice(0, MAX_HINTS);
   }
 
   /** A host that ignores the node that `step` returns seems to restart after every step. */
   #isNeverKept({ id }: Node): boolean {
-    const recent = this.#recent.get(id)?.slice(-MIN_LOST_STEPS) ?? [];
+    const recent = this.#recent.of(id).slice(-MIN_LOST_STEPS);
     return recent.length === MIN_LOST_STEPS &&
       recent.every(({ before }, i) => isJustStarted(before) && before !== recent[i - 1]?.after);
   }
 
   #findOldState(node: Node, line: number): Finding | null {
-    const isSame = (other: Node): boolean =>
-      other.term === node.term && other.commit === node.commit && other.electionElapsed === node.electionElapsed &&
-      other.log.lastIndex === node.log.lastIndex && isSameState(other, node);
-    const recent = this.#recent.get(node.id) ?? [];
-    const at = recent.findLastIndex(({ after, before }) => isSame(before) || isSame(after));
-    const lost = at < 0 ? undefined : isSame(recent[at].after) ? recent.at(at + 1) : recent[at];
+    const found = this.#recent.find(node);
+    if (found === null) return null;
+    const recent = this.#recent.of(node.id);
+    const lost = found.side === "before" ? found.step : recent.at(recent.indexOf(found.step) + 1);
     if (lost === undefined) return null;
     return {
       mistake: { kind: "old-state", node: node.id, lostInput: lost.message.type },
@@ -95,6 +104,6 @@ export class HostCheck {
 }
 
 /** The line at which a mistake begins to matter: the unanswered effect, or else the line that shows it. */
-function lineOf({ quotes, since }: Finding): number {
+export function lineOf({ quotes, since }: Finding): number {
   return since ?? quotes[quotes.length - 1][0];
 }

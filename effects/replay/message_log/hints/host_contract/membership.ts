@@ -40,7 +40,7 @@ export class Membership implements Watcher {
     const { applied, commit, configuration: members, id, log } = node;
     const previous = this.#lives.get(id);
     const expected = isResumed || previous === undefined ? undefined : configurationAt(previous, applied);
-    if (expected !== undefined && !isSame(expected.members, members)) {
+    if (expected !== undefined && !hasSameMembers(expected.members, members)) {
       this.#findings.add(
         { kind: "restart-with-other-members", node: id, index: applied, members, expected: expected.members },
         [expected.line, "the configuration"],
@@ -48,7 +48,7 @@ export class Membership implements Watcher {
       );
     } else if (!isResumed && applied === 0 && members.voters.length > 0) {
       const founder = this.#founder ??= { id, members, line };
-      if (!isSame(founder.members, members)) {
+      if (!hasSameMembers(founder.members, members)) {
         this.#findings.add(
           { kind: "start-with-other-members", node: id, members, other: founder.id, expected: founder.members },
           [founder.line, "the first start"],
@@ -85,7 +85,7 @@ export class Membership implements Watcher {
     if (message.type === "SnapshotAvailable") {
       const { configuration: members, index } = message;
       const expected = configurationAt(life, index);
-      if (expected !== undefined && !isSame(expected.members, members)) {
+      if (expected !== undefined && !hasSameMembers(expected.members, members)) {
         this.#findings.add(
           { kind: "snapshot-with-other-members", node: after.id, index, members, expected: expected.members },
           [expected.line, "the configuration"],
@@ -123,7 +123,7 @@ export class Membership implements Watcher {
     const { index } = change;
     life.history.push({ index, members, line });
     const first = entryOf(this.#changes, index, () => ({ id, before: from, after: { members, line } }));
-    if (isSame(first.before, from) && isSame(first.after.members, members)) return;
+    if (hasSameMembers(first.before, from) && hasSameMembers(first.after.members, members)) return;
     life.isKnown = false;
     const quotes = [[first.after.line, `node ${first.id} applies the change`], [
       line,
@@ -131,7 +131,7 @@ export class Membership implements Watcher {
     ]] as const;
     const facts = { node: id, index, other: first.id };
     this.#findings.add(
-      isSame(first.before, from)
+      hasSameMembers(first.before, from)
         ? { kind: "change-has-other-result", ...facts, members, expected: first.after.members }
         : { kind: "change-has-other-base", ...facts, members: from, expected: first.before, isRestart: life.isRestart },
       ...quotes,
@@ -150,7 +150,7 @@ function configurationAt({ history, isKnown, offered, pending }: Life, index: nu
   return history.findLast((one) => one.index <= index);
 }
 
-function isSame(a: ConfigurationIds, b: ConfigurationIds): boolean {
+export function hasSameMembers(a: ConfigurationIds, b: ConfigurationIds): boolean {
   return (["voters", "votersOutgoing", "learners", "learnersNext"] as const).every((role) =>
     a[role].length === b[role].length && a[role].every((id) => b[role].includes(id))
   );

@@ -149,6 +149,15 @@ export class Restarts implements Watcher {
     );
   }
 
+  /** By the line of each restart, the line of the step whose write was certainly durable, or of the previous start. */
+  durableLines(): ReadonlyMap<number, number> {
+    return new Map(
+      [...this.#lives.values()].flatMap((lives) =>
+        lives.slice(1).map(({ line }, i) => [line, lives[i].bestProof.stored.line] as const)
+      ),
+    );
+  }
+
   #takeWrite(life: Life, { entries, snapshot, sync, then }: Persist, before: Node, after: Node, line: number): void {
     if (sync) life.latest = storedIn(life, after, line);
     const kept = O.isSome(snapshot) ? before.commit : (entries.at(0)?.index ?? Infinity) - 1;
