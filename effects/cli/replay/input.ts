@@ -11,7 +11,7 @@ import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_re
 import { type FoundRecording, joiningOf } from "../../replay/open/read_recordings.ts";
 import { Disagreement, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
 import { type Reducer, type Run, RunCollector } from "../../replay/recording/run.ts";
-import { buildTimeline, buildTimelines } from "../../replay/timeline/build_timeline.ts";
+import { buildTimeline, buildTimelines, hasInferredStates } from "../../replay/timeline/build_timeline.ts";
 import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
@@ -114,7 +114,7 @@ export class CommandInput {
   /** Rejects runs whose state was set directly, as etcd's tests do, because forks and exports can only repeat inputs. */
   requireOnlyMessages(): TaskEither<Problem, void> {
     return attempt(async () => {
-      for (const { name, records } of this.recordings.filter(({ sequenced }) => sequenced)) {
+      for (const { name, records } of this.recordings.filter(hasInferredStates)) {
         for await (const some of records()) {
           for (const { place, record } of some) {
             if (record.type !== "Gap" || record.steps > 0) continue;

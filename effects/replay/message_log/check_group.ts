@@ -697,6 +697,8 @@ class GroupCheck implements GroupResult {
     if (this.gap === null) this.#evidence = this.#survey.creditLostMessages(this.#evidence, earlier ?? 0, term, node);
     // The report says where such steps are.
     if (earlier !== undefined || this.#options.unfolded?.some((event) => event.node === node)) return;
+    // A host that steps old states forgets steps that its log has.
+    if (this.#hostCheck?.hasOldState) return;
     this.#omit(
       `The log of node ${node} lacks some steps, as ${this.#options.describeLine(line)} is the first to show. ` +
         "They are assumed to be correct. To lose none when a process is killed, write each line before step returns.",

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Effect } from "../../../core/outbox.ts";
+import type { Effect, Rejected } from "../../../core/outbox.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
 import {
   addressed,
@@ -19,7 +19,7 @@ import {
 } from "../common/describe.ts";
 import { forEachSent, isFromPeer } from "../common/message_origin.ts";
 import type { LogLines } from "./check_log.ts";
-import type { LogStep } from "./log_fold.ts";
+import { kindOfState, type LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./native/message.ts";
 
@@ -68,7 +68,7 @@ const MAX_EVENTS_PER_END = 25;
 
 export class LogSummary {
   readonly summary: RunSummary = emptySummary();
-  readonly #stepped = new Set<NodeId>();
+  readonly #stepped = new Map<NodeId, Node>();
   readonly #joined: LogLines | null;
   readonly #events = new EventSampler();
   readonly #objections = new EventSampler();
@@ -116,15 +116,14 @@ export class LogSummary {
   /** Counts a node start. */
   begin({ happened, line, node }: LogEvent): void {
     if (!("state" in happened) || happened.isInferred) return;
-    if (this.#stepped.has(node)) {
+    const kind = kindOfState(this.#stepped.get(node), happened.state);
+    if (kind === "restart" || kind === "jump") {
+      const verb = kind === "restart" ? "restarts" : "continues in another state,";
+      const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
       this.#flushCommits();
-      this.#events.add({
-        line,
-        node,
-        text: `restarts as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`,
-      });
+      this.#events.add({ line, node, text });
     }
-    this.summary.runs++;
+    if (kind === "start" || kind === "restart") this.summary.runs++;
     countState(this.summary, happened.state);
   }
 
@@ -135,7 +134,7 @@ export class LogSummary {
       if (latest?.[0].line === line && latest[0].after.id === after.id) latest.push(step);
       else this.#lines.push([step]);
     }
-    if (isExact) this.#stepped.add(after.id);
+    if (isExact) this.#stepped.set(after.id, after);
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
       // In an illustration, an objection only shows that the inferred state is wrong.
@@ -160,7 +159,7 @@ export class LogSummary {
         return this.#events.add({ ...where, text: `installs a snapshot at index ${effect.snapshot.index}` });
       case "Rejected":
         this.#flushCommits();
-        return this.#events.add({ ...where, text: `rejects ${message.type}: ${describeRejection(effect.reason)}` });
+        return this.#events.add({ ...where, text: describeRejected(effect, message) });
       case "Refused": {
         const text = `refuses ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
         return this.#objections.add({ ...where, text });
@@ -182,7 +181,14 @@ export class LogSummary {
   }
 }
 
-function foldLine(steps: readonly LogStep[]): FoldedLine {
+/** A step may also fail an earlier request, as when a leader steps down while a read is pending. */
+function describeRejected({ reason, ticket }: Rejected, message: Message): string {
+  const isEarlier = O.isSome(ticket) && !("ticket" in message && message.ticket === ticket.value);
+  const what = isEarlier ? `fails its request with ticket ${ticket.value}` : `rejects ${message.type}`;
+  return `${what}: ${describeRejection(reason)}`;
+}
+
+export function foldLine(steps: readonly LogStep[]): FoldedLine {
   const [{ before, line, message }, { after }] = [steps[0], steps[steps.length - 1]];
   const sent = new Set<string>();
   for (const { outbox } of steps) {
