@@ -58,10 +58,19 @@ export function causeIds({ causes }: Diagnosis): readonly string[] {
   return causes.map(({ id }) => id);
 }
 
+/** These causes only point at another finding. Their text already says that they are not proven. */
+const POINTERS: readonly string[] = ["earlier-hint", "earlier-violation"];
+
 /** One line of text, for the field `cause` and after the label `Usual cause:`. */
 export function describeDiagnosis({ causes, isProven }: Diagnosis): string {
   if (causes.length === 0) return "The log does not show one.";
   if (isProven) return causes[0].text;
-  const texts = causes.map(({ text }, i) => causes.length === 1 ? text : `(${i + 1}) ${text}`);
-  return `Possibly ${causes.length === 1 ? "this" : "one of these"}: ${texts.join(" ")}`;
+  const [first, ...others] = causes;
+  if (!POINTERS.includes(first.id)) return `Possibly ${listCauses(causes)}`;
+  return others.length === 0 ? first.text : `${first.text} Otherwise, possibly ${listCauses(others)}`;
+}
+
+function listCauses(causes: Diagnosis["causes"]): string {
+  if (causes.length === 1) return `this: ${causes[0].text}`;
+  return `one of these: ${causes.map(({ text }, i) => `(${i + 1}) ${text}`).join(" ")}`;
 }

@@ -203,7 +203,10 @@ Deno.test("a restart is not blamed if the node has had none, and the proof has t
   assertEquals([/persist/.test(cause), evidence.map(({ line }) => line)], [false, [4, 5]]);
   assertMatch(violationAfter(CRASH).cause, /\(1\) The vote is not persisted/);
   const obeys = [message("Heartbeat", 3, 2, 1), message("HeartbeatResponse", 2, 3, 1)];
-  assertMatch(violationAfter(...obeys).cause, /earlier violation.*\(2\) A handler adopts a lower term/);
+  assertMatch(
+    violationAfter(...obeys).cause,
+    /earlier violation.*Otherwise, possibly.*\(1\) A handler adopts a lower term/,
+  );
 });
 
 Deno.test("a response that echoes its snapshot does not make the follower a leader", () => {

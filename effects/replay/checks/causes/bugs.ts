@@ -130,8 +130,8 @@ export const BUGS = {
   "command-text-differs": "The printed text of a command depends on the node that applies it.",
 
   // The log and its surroundings.
-  "earlier-violation": "This follows from an earlier violation in the same run. Fix that one first.",
-  "earlier-hint": "This follows from the mistake that the hint describes. Fix that one first.",
+  "earlier-violation": "It probably follows from an earlier violation in the same run. Fix that one first.",
+  "earlier-hint": "It probably follows from the mistake that the hint describes. Fix that one first.",
   "killed-instance":
     "An instance that the test has killed still sends. In a test with restarts, check rf.killed() after each wait.",
   "input-missing": "An earlier input of the sender is missing from the log.",
