@@ -12,7 +12,6 @@ import { isInstance } from "../../runtime/realm.ts";
 import type { Reducer } from "../recording/run.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import type { ReplayHooks } from "./check_group.ts";
 import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
 import type { Findings, Note } from "./findings.ts";
 import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
@@ -87,7 +86,7 @@ export function checkLog(log: string | Bytes | Iterable<string>): Either<Problem
 /** Like {@linkcode checkLog}, but returns the findings as data, and without the causes of violations. */
 export function findingsIn(lines: readonly string[]): Either<Problem, Findings> {
   return attemptNow(() =>
-    requireMessages(replayText(lines, { maxPayloadBytes: MAX_PAYLOAD_BYTES }, { defersCauses: true })).findings
+    requireMessages(replayText(lines, { maxPayloadBytes: MAX_PAYLOAD_BYTES }, () => ({ defersCauses: true }))).findings
   );
 }
 
@@ -104,13 +103,13 @@ export async function replayLogs(
   return (await runPasses(passes, sources, () => options.onProgress?.(0))).map(requireMessages);
 }
 
-function replayText(
+export function replayText(
   log: string | Bytes | Iterable<string>,
   options: ReadLogOptions = {},
-  hooks: ReplayHooks = {},
+  hooksFor: HooksFor = () => ({}),
 ): ReplayedLog {
   const source = typeof log === "string" ? splitLines(log) : isInstance(log, Uint8Array) ? decompressed(log) : [...log];
-  const passes = passesOver(["log"], () => hooks, options);
+  const passes = passesOver(["log"], hooksFor, options);
   for (let next = passes.next();; next = passes.next()) {
     if (next.done) return next.value[0];
     (Array.isArray(source) ? source : linesOf(source, next.value)).every(next.value.take);
