@@ -208,7 +208,10 @@ export function machineOf({ index, term, configuration }: Snapshot): Machine {
 }
 
 /** Applies one entry. Also returns its configuration change, if any; an invalid change becomes `NO_CHANGE`. */
-function applyEntry({ configuration }: Machine, entry: Entry): readonly [Machine, ConfChange | null] {
+export function applyEntry(
+  { configuration }: Pick<Machine, "configuration">,
+  entry: Entry,
+): readonly [Machine, ConfChange | null] {
   const { index, term } = entry;
   if (!isConfChange(entry)) return [{ index, term, configuration }, null];
   const change = decodeConfChange(entry);

@@ -28,9 +28,10 @@ import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
 import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
+import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
 import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
-import { foreignLogOf, reportsOf } from "../../replay/open/read_recordings.ts";
+import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
 import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
@@ -108,7 +109,7 @@ function explainRecordings(
         T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
           timelines,
-          chapters: [...preface, ...withSafetyReport(chapters, reportsOf(input.recordings), isOverview)],
+          chapters: [...preface, ...withSafetyReport(chapters, input.recordings, isOverview)],
         })),
       )
     ),
@@ -181,17 +182,21 @@ function buildChapters(
 
 /**
  * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
- * messages, so the overview omits them for a log that is foreign or violates Raft.
+ * messages, so the overview omits them for a log that is foreign or violates Raft, unless `recordLog` wrote it.
  */
 function withSafetyReport(
   chapters: readonly Chapter[],
-  reports: readonly LogReport[],
+  recordings: readonly NodeRecording[],
   isOverview: boolean,
 ): readonly Chapter[] {
+  const reports = reportsOf(recordings);
   const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
   const isIllustration = reports.some((report) => report.isIllustration);
   if (!isIllustration && reports.every(({ violations }) => violations.length === 0)) {
     return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
+  }
+  if (findingsBehind(recordings).every(({ log }) => log.native?.isRecorded)) {
+    return [safety, ...chapters.map((one) => isOverview && one.title === "" ? { ...one, title: "Incidents" } : one)];
   }
   const caveat = isIllustration
     ? "Timeouts are inferred, and the logged nodes may have acted differently."

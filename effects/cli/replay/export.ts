@@ -17,7 +17,8 @@ import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
 import { type CommandInput, openInput } from "./input.ts";
-import { LogWriter } from "../../replay/message_log/native/log_writer.ts";
+import { logOf } from "./log_output.ts";
+import { eventsOfTimeline } from "../../replay/edit/run_events.ts";
 
 /** The number of steps drawn without `--to-step`. */
 const DEFAULT_DIAGRAM_STEPS = 200;
@@ -84,10 +85,8 @@ function exportAsLines(input: CommandInput, { json, out }: ExportOptions, output
 function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: Output): TaskEither<Problem, void> {
   return attempt(async () => {
     orThrow(await input.requireOnlyMessages()());
-    const lines = timelineToLog(
-      orThrow(await input.timeline()()),
-      !input.recordings.some(({ report, sequenced }) => sequenced || report !== undefined),
-    );
+    const timeline = orThrow(await input.timeline()());
+    const lines = singly(logOf(() => eventsOfTimeline(timeline), timeline, input.recordings));
     if (out === undefined) return printLines(lines, output);
     orThrow(await prepareOutputPath(out, input.recordings)());
     output.out(describeFile(out, orThrow(await writeLines(lines, out, () => Promise.resolve())()), json));
@@ -207,17 +206,6 @@ function uniqueOutputPath(folder: string, name: string, taken: readonly string[]
   }
 }
 
-/**
- * Yields the lines of a log with all steps of `timeline`, in batches. With `late`, each node starts just before its
- * first step instead of at the header.
- */
-function* timelineToLog(timeline: Timeline, late: boolean): Generator<readonly string[]> {
-  const writer = new LogWriter();
-  const begins = new Set(timeline.runs.map(({ first }) => first));
-  for (let number = 1; number <= timeline.length; number++) {
-    const { at: about, message, node } = timeline.step(number);
-    const at = about === null ? null : Math.round(about);
-    const begun = begins.has(number) ? writer.begin(timeline.before(number), at, late) : [];
-    yield [...begun, writer.message(node, message, at)];
-  }
+function* singly(lines: Iterable<string>): Generator<readonly string[]> {
+  for (const line of lines) yield [line];
 }

@@ -9,10 +9,10 @@ import { step as coreStep } from "../../../core/step.ts";
 import type { Message } from "../../../core/message.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import { EditError, forkRun } from "../../replay/edit/fork.ts";
-import { runsOfFork } from "../../replay/edit/fork_runs.ts";
+import { eventsOfFork, runsOfFork } from "../../replay/edit/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
 import { decodeAnyMessage } from "../../replay/message_log/native/any_message.ts";
-import type { Reducer } from "../../replay/recording/run.ts";
+import type { Reducer, Run } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
 import { many } from "../../replay/common/describe.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
@@ -21,6 +21,7 @@ import { capital, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, withProgress } from "../terminal/output.ts";
 import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";
+import { logOf } from "./log_output.ts";
 import type { ForkOptions } from "./options.ts";
 import { makeDirectory, writeFile } from "./output_files.ts";
 
@@ -29,14 +30,17 @@ export function fork(options: ForkOptions, output: Output): TaskEither<Problem, 
   const run = runOption(options.run);
   return pipe(
     openInput(options.files, output, run),
-    TE.flatMap((input) =>
-      (input.recordings.length === 1 ? forkNode : forkCluster)(input, run.segment, options, output)
-    ),
+    TE.flatMap((input) => (isOneNode(input, options) ? forkNode : forkCluster)(input, run.segment, options, output)),
     TE.map((lines): ExitCode => {
       lines.forEach(output.out);
       return 0;
     }),
   );
+}
+
+/** A message log has all runs of its nodes, so it is forked like a cluster even if it has only one node. */
+function isOneNode({ recordings }: CommandInput, { to }: ForkOptions): boolean {
+  return recordings.length === 1 && to !== "log";
 }
 
 /** Forks one node's run and returns the output lines. */
@@ -85,30 +89,51 @@ function forkCluster(
   options: ForkOptions,
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
-  const { at, json, out } = options;
+  const { at, json, out, to } = options;
   return attempt(async () => {
-    if (segment !== undefined) throw new BadInput("--run requires a single recording, but several were given.");
-    if (out === undefined) {
+    const [{ length }, isLog] = [input.recordings, to === "log"];
+    if (segment !== undefined) {
+      throw new BadInput(
+        isLog
+          ? "--to log forks all runs, so omit --run."
+          : "--run requires a single recording, but several were given.",
+      );
+    }
+    if (out === undefined && !isLog) {
       throw new BadInput("Forking several recordings requires an output directory. Pass one with --out.");
     }
-    const edits = orThrow(parseEdits(options, readAddressedMessage));
     orThrow(await input.requireOnlyMessages()());
     const timeline = orThrow(await input.timeline()());
+    const sole = length === 1 ? timeline.nodes[0] : undefined;
+    const edits = orThrow(parseEdits(options, (text) => readAddressedMessage(text, sole)));
     const write = (step: Reducer): TaskEither<Problem, readonly string[]> =>
       attempt(async () => {
         const forked = orThrow(attemptEdit(() => forkTimeline(timeline, edits, { step })));
-        orThrow(await makeDirectory(out)());
-        const files: string[] = [];
-        for (const [node, runs] of [...runsOfFork(timeline, forked)].sort(([a], [b]) => a - b)) {
-          const file = `${out}/${node}.jsonl`;
-          orThrow(await writeFile(file, linesOfRuns(runs, step), input.recordings)());
-          files.push(file);
-        }
-        return json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, at);
+        const log = isLog ? [...logOf(() => eventsOfFork(timeline, forked), timeline, input.recordings)] : null;
+        if (out === undefined) return log ?? [];
+        if (log !== null) orThrow(await writeFile(out, log, input.recordings)());
+        const files = log === null ? await writeRecordings(runsOfFork(timeline, forked), out, input, step) : [out];
+        return json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, options);
       });
     // Steps after the fork are simulated, and then all steps are replayed for writing.
     return orThrow(await withStepProgress(2 * timeline.length - at, output, write)());
   });
+}
+
+async function writeRecordings(
+  runs: ReadonlyMap<NodeId, readonly Run[]>,
+  directory: string,
+  { recordings }: CommandInput,
+  step: Reducer,
+): Promise<readonly string[]> {
+  orThrow(await makeDirectory(directory)());
+  const files: string[] = [];
+  for (const [node, own] of [...runs].sort(([a], [b]) => a - b)) {
+    const file = `${directory}/${node}.jsonl`;
+    orThrow(await writeFile(file, linesOfRuns(own, step), recordings)());
+    files.push(file);
+  }
+  return files;
 }
 
 function toJson({ diverged, nodes, steps, vanished }: ForkedTimeline, files: readonly string[], at: number): unknown {
@@ -125,7 +150,7 @@ function toJson({ diverged, nodes, steps, vanished }: ForkedTimeline, files: rea
 function describe(
   { diverged, nodes, steps, vanished }: ForkedTimeline,
   files: readonly string[],
-  at: number,
+  { at, to }: ForkOptions,
 ): readonly string[] {
   return [
     `${many(steps.length, "step")} after step ${at}; ${many(vanished.length, "recorded step")} did not happen.`,
@@ -135,7 +160,7 @@ function describe(
         capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))
       } received inputs that differ from the recording.`,
     ...[...nodes.values()].map((node) => `At the end node ${node.id} is ${describeNode(node)}.`),
-    `Recordings: ${files.join(", ")}`,
+    `${to === "log" ? "Log" : "Recordings"}: ${files.join(", ")}`,
   ];
 }
 
@@ -157,13 +182,16 @@ interface Edits<Insert> {
   readonly edit: ReadonlyMap<number, Message>;
 }
 
-/** For a cluster, an inserted message is prefixed with its receiver: `2:{…}`. */
-function readAddressedMessage(text: string): Either<Problem, { readonly node: NodeId; readonly message: Message }> {
-  const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
+/** An inserted message is prefixed with its receiver, as in `2:{…}`, unless there is only the node `sole`. */
+function readAddressedMessage(
+  text: string,
+  sole: NodeId | undefined,
+): Either<Problem, { readonly node: NodeId; readonly message: Message }> {
+  const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? (sole === undefined ? [] : [text, sole, text]);
   if (json === undefined) {
     return refused(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
   }
-  return pipe(readMessage("--insert", json), E.map((message) => ({ node: Number(node), message })));
+  return pipe(readMessage("--insert", String(json)), E.map((message) => ({ node: Number(node), message })));
 }
 
 function parseEdits<Insert>(

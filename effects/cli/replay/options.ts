@@ -104,12 +104,13 @@ export const forkOptions = {
   ),
   edit: repeated("<step=json>", "replace the input of a later step; repeatable", text),
   run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
-  out: optional("<path>", "the output file (default: standard output), or directory for a cluster", text),
+  to: withDefault("<form>", "jsonl for recordings, or log for one message log", oneOf(["jsonl", "log"]), "jsonl"),
+  out: optional("<path>", "the output file (default: standard output), or directory for a cluster's recordings", text),
   json: flag("print a JSON summary; requires --out"),
 };
 
 export const shrinkOptions = {
-  files: argumentList("<files...>", recordingsHelp),
+  files: argumentList("<files...>", "message logs; with --check or --with, also recordings"),
   check: optional("<module>", "a module whose default export is the property", text),
   with: optional(
     "<module>",
@@ -117,8 +118,13 @@ export const shrinkOptions = {
     text,
   ),
   run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
-  tries: withDefault("<n>", "the maximum number of attempts", positive, "20000"),
-  out: withDefault("<name>", "write name.jsonl and name_test.ts", text, "shrunk"),
+  tries: withDefault("<n>", "the maximum number of attempts; one on a long run counts as several", positive, "20000"),
+  to: optional(
+    "<form>",
+    "jsonl for recordings (the default with --check or --with), or log for one message log",
+    oneOf(["jsonl", "log"]),
+  ),
+  out: withDefault("<name>", "write name.jsonl, and with --check or --with also name_test.ts", text, "shrunk"),
   module: withDefault(
     "<specifier>",
     "the package name or directory from which the generated test imports raftfold",

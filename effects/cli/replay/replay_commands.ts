@@ -100,6 +100,7 @@ export const forkCommand = command({
     "deno task fork run.jsonl --at 120 --drop 121,125 > other.jsonl",
     `deno task fork run.jsonl --at 120 --insert '{"type":"Campaign"}' --out other.jsonl`,
     "deno task fork one.jsonl two.jsonl three.jsonl --at 300 --drop 301 --out other",
+    "deno task fork logs --at 300 --drop 301 --to log --out other.jsonl",
   ],
   parameters: forkOptions,
   load: async () => (await import("./fork.ts")).fork,
@@ -107,12 +108,17 @@ export const forkCommand = command({
 
 export const shrinkCommand = command({
   name: "shrink",
-  summary: "find the fewest inputs that violate a property",
+  summary: "reduce a failing log to the few lines that matter",
   description:
-    "Removes and simplifies inputs while they still violate a property, and writes the result as a recording and a test. " +
+    "Without options, keeps the first violation that replay finds in a message log, and its first hint about the host. " +
+    "It writes a small log with both, tells its steps, and says how to test the fix. With --check or --with, it removes " +
+    "and simplifies inputs while they still violate a property, and writes the result as a recording and a test. " +
     "The property is a module's default export: a function of each step ({ number, before, message, after, outbox }) that " +
-    "returns an error message or null, a Check with a stepped method, or a function without parameters that returns either.",
+    "returns an error message or null, a Check with a stepped method, or a function without parameters that returns " +
+    "either, or a list of Checks. Exits with 1 if there is nothing to keep.",
   examples: [
+    "deno task shrink logs",
+    "deno task shrink logs --out tests/lost_vote",
     "deno task shrink run.jsonl --check never_behind.ts --out found/behind",
     "deno task shrink run.jsonl --with ../after/core/mod.ts",
   ],

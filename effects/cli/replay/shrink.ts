@@ -1,4 +1,5 @@
-// The `shrink` command: finds minimal inputs that violate a property, and writes them as a recording and a test.
+// The `shrink` command. With a property, it finds minimal inputs that violate it, and writes them as a recording and a
+// test. `shrink_log.ts` has the command without a property.
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as E from "fp-ts/lib/Either.js";
@@ -11,50 +12,79 @@ import type { Check } from "../../replay/checks/check.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
-import { runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../replay/edit/script.ts";
-import { doesTheSame, type Property, shrink, type Shrunken, type StepCheck } from "../../replay/edit/shrink.ts";
+import { Tries } from "../../replay/edit/minimize.ts";
+import { eventsOfTimeline, withFinalTicks } from "../../replay/edit/run_events.ts";
+import { shortenRun } from "../../replay/edit/scenario/keep_property.ts";
+import { eventsOfScript, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../replay/edit/script.ts";
+import {
+  type AnyProperty,
+  type CheckedStep,
+  doesTheSame,
+  firstViolatedOf,
+  objectionTo,
+  shrink,
+  type Shrunken,
+  type StepCheck,
+} from "../../replay/edit/shrink.ts";
 import { describeLine, type PropertyForm, testOf } from "../../replay/edit/test_file.ts";
+import { writeLog } from "../../replay/edit/write_log.ts";
+import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { many } from "../../replay/common/describe.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
 import { type CommandInput, NotFound, openInput, runOption, selectRun } from "./input.ts";
 import { isModuleSpecifier, loadModule, loadReducer } from "./load_module.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
+import { shrinkLog } from "./shrink_log.ts";
+import { withTries } from "./shrink_progress.ts";
 
 /** The property to violate, and how the generated test imports it. */
 interface ShrinkTarget {
-  readonly property: Property;
+  readonly property: AnyProperty;
   readonly form: PropertyForm;
   readonly reducer: Reducer | undefined;
 }
 
-/** Runs `shrink`. Exits with 1 if nothing violates the property, and with 2 if the input is unreadable. */
+/** Runs `shrink`. Exits with 1 if there is nothing to keep, and with 2 if the input is unreadable. */
 export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEither<Problem, ExitCode> {
-  const { files, out } = options;
-  const run = runOption(options.run);
+  const hasProperty = (options.check ?? options.with) !== undefined;
   return pipe(
-    loadTarget(options),
-    TE.map((goal) => ({ goal })),
-    TE.bindW("input", () => openInput(files, output, { ...run, verify: false })),
-    // Validate the output path first, so that a long search is not wasted.
-    TE.tap(({ input: { recordings } }) =>
-      pipe(TE.fromEither(checkOutputPath(out, recordings)), TE.flatMap(() => prepareOutputPath(`${out}_test.ts`)))
-    ),
-    TE.bindW("scripts", ({ input }) => readScripts(input, run.segment)),
-    TE.flatMap(({ goal, scripts }) =>
-      pipe(
-        shrinkFirstViolation(scripts, goal, options, output),
-        TE.flatMap((found) => writeResult(found, goal, options)),
-      )
-    ),
+    (hasProperty ? shrinkToProperty : shrinkToFindings)(options, output),
     TE.map((lines): ExitCode => {
       lines.forEach(output.out);
       return 0;
     }),
   );
+}
+
+function shrinkToFindings(options: ShrinkOptions, output: Output): TaskEither<Problem, readonly string[]> {
+  const { files, out, run, to } = options;
+  if (to === "jsonl") {
+    return TE.left(new BadInput("--to jsonl requires --check or --with. Without them, shrink writes a message log."));
+  }
+  return pipe(
+    TE.fromEither(checkOutputPath(out, [])),
+    TE.flatMap(() => openInput(files, output, { run, verify: false })),
+    TE.flatMap((input) => shrinkLog(input, options, output)),
+  );
+}
+
+function shrinkToProperty(options: ShrinkOptions, output: Output): TaskEither<Problem, readonly string[]> {
+  const { files, out } = options;
+  const run = runOption(options.run);
+  return attempt(async () => {
+    const goal = orThrow(await loadTarget(options)());
+    const input = orThrow(await openInput(files, output, { ...run, verify: false })());
+    // Validate the output path first, so that a long search is not wasted.
+    orThrow(checkOutputPath(out, input.recordings));
+    orThrow(await prepareOutputPath(`${out}_test.ts`)());
+    const candidates = orThrow(await readCandidates(input, run.segment)());
+    const found = orThrow(await shrinkFirstViolation(candidates, goal, options, output)());
+    return orThrow(await writeResult(found, goal, options)());
+  });
 }
 
 /** The output must not overwrite the input. */
@@ -72,9 +102,6 @@ function checkOutputPath(out: string, recordings: readonly OpenRecording[]): Eit
 }
 
 function loadTarget({ check, with: other }: ShrinkOptions): TaskEither<Problem, ShrinkTarget> {
-  if (check === undefined && other === undefined) {
-    return TE.left(new BadInput("Pass a property with --check, or another reducer version with --with."));
-  }
   return pipe(
     other === undefined ? TE.right(undefined) : loadReducer(other),
     TE.flatMap((reducer: Reducer | undefined): TaskEither<Problem, ShrinkTarget> => {
@@ -90,51 +117,94 @@ function loadTarget({ check, with: other }: ShrinkOptions): TaskEither<Problem, 
   );
 }
 
+/** The errors of the resulting property are thrown when it first runs, because only then does a function show its result. */
 function toProperty(name: string, value: unknown): Either<Problem, Pick<ShrinkTarget, "property" | "form">> {
-  if (isStepCheck(value)) return E.right({ property: () => value, form: "step" });
-  if (isFactory(value)) return E.right({ property: value, form: "factory" });
+  if (isStepCheck(value)) return E.right({ property: () => withCheckedResult(name, value), form: "step" });
+  if (isFactory(value)) return E.right({ property: () => toChecks(name, value()), form: "factory" });
   if (isCheck(value)) return E.right({ property: () => value, form: "check" });
-  return E.left(new BadInput(`${name}: its default export is neither a function nor a check.`));
+  const why = Array.isArray(value)
+    ? "is a list. Export a function that creates the checks, because each attempt needs new ones"
+    : "is neither a function nor a check with the method stepped or started";
+  return E.left(new BadInput(`${name}: its default export ${why}.`));
 }
 
-function readScripts(input: CommandInput, segment: number | undefined): TaskEither<Problem, readonly Script[]> {
+function toChecks(name: string, created: unknown): StepCheck | readonly Check[] {
+  if (typeof created === "function") return withCheckedResult(name, (step) => created(step));
+  const checks = [created].flat().filter(hasHook);
+  if (checks.length > 0) return checks;
+  throw new BadInput(
+    `${name}: its default export returns nothing that can check a step. ` +
+      "Return a function of the step, a check with the method stepped or started, or a list of checks.",
+  );
+}
+
+function withCheckedResult(name: string, check: (step: CheckedStep) => unknown): StepCheck {
+  return (step) => {
+    const result = check(step) ?? null;
+    if (result === null || typeof result === "string") return result;
+    throw new BadInput(
+      `${name}: a function of each step must return an error message or null, got ${typeof result}. ` +
+        "If it creates a check, export a function without parameters that calls it.",
+    );
+  };
+}
+
+/** A script, and for a cluster the timeline that it comes from. */
+interface Candidate {
+  readonly script: Script;
+  readonly timeline?: Timeline;
+}
+
+function readCandidates(input: CommandInput, segment: number | undefined): TaskEither<Problem, readonly Candidate[]> {
   if (input.recordings.length > 1) {
     if (segment !== undefined) {
       return TE.left(new BadInput("--run requires a single recording, but several were given."));
     }
-    return pipe(input.timeline({ verify: false }), TE.map((timeline) => [scriptOfTimeline(timeline)]));
+    return pipe(
+      input.timeline({ verify: false }),
+      TE.map((timeline) => [{ script: scriptOfTimeline(timeline), timeline }]),
+    );
   }
   return pipe(
     input.runs(false),
     TE.flatMapEither((read) =>
       segment === undefined ? E.right(read.runs) : pipe(selectRun(read, segment), E.map((run) => [run]))
     ),
-    TE.map((runs) => runs.map(scriptOf)),
+    TE.map((runs) => runs.map((run) => ({ script: scriptOf(run) }))),
   );
 }
 
+/** A cluster that needs more steps to violate the property is first shortened as a scenario. */
+const MAX_LITERAL_STEPS = 500;
+
 /** Shrinks the first script that violates the property. */
 function shrinkFirstViolation(
-  scripts: readonly Script[],
-  { property, reducer }: ShrinkTarget,
-  { tries }: ShrinkOptions,
+  candidates: readonly Candidate[],
+  { property: whole, reducer = coreStep }: ShrinkTarget,
+  { tries: limit }: ShrinkOptions,
   output: Output,
 ): TaskEither<Problem, Shrunken> {
-  return pipe(
-    withProgress(output, tries, (bar) =>
-      pipe(
-        TE.fromTask(() => bar.ready()),
-        TE.map(() => {
-          const tried = (count: number) => bar.show(count, count);
-          for (const script of scripts) {
-            const found = shrink(script, property, { step: reducer, tries, tried });
-            if (found !== null) return found;
-          }
-          return null;
-        }),
-      )),
-    TE.flatMap(TE.fromNullable(new NotFound("Nothing in these recordings violates the property."))),
-  );
+  return withTries(output, limit, (tried) =>
+    attempt(() => {
+      for (const { script, timeline } of candidates) {
+        const lines = objectionTo(script, whole, reducer)?.lines;
+        if (lines === undefined) continue;
+        const property = firstViolatedOf({ ...script, lines }, whole, reducer);
+        const first = new Tries({ tries: limit, tried });
+        const short = timeline === undefined || lines.length <= MAX_LITERAL_STEPS
+          ? null
+          : shortenRun(() => eventsOfTimeline(timeline), property, reducer, first);
+        const { count } = first;
+        const options = {
+          step: reducer,
+          tries: limit - count,
+          tried: (n: number, length: number) => tried(count + n, length),
+        };
+        const found = (short && shrink(short, property, options)) ?? shrink(script, property, options);
+        if (found !== null) return { ...found, tries: count + found.tries };
+      }
+      throw new NotFound("Nothing in these recordings violates the property.");
+    }));
 }
 
 /** Writes the recording and the test, and returns the output lines. */
@@ -144,7 +214,7 @@ function writeResult(
   options: ShrinkOptions,
 ): TaskEither<Problem, readonly string[]> {
   const { objection: { sentence }, script, tries } = found;
-  const { check = "", json, module, out } = options;
+  const { check = "", json, module, out, to } = options;
   const runs = runsOfScript(script, reducer);
   const other = options.with === undefined ? "" : relativeSpecifier(out, options.with);
   const test = `${out}_test.ts`;
@@ -157,12 +227,21 @@ function writeResult(
     form,
     debugger: tools,
   });
+  const files = to === "log"
+    ? [{
+      file: `${out}.jsonl`,
+      lines: Array.from(
+        writeLog(withFinalTicks([...eventsOfScript(script, reducer)], reducer ?? coreStep), { hasTimes: false }),
+        ({ text }) => text,
+      ),
+    }]
+    : [...runs].map(([id, some]) => ({
+      file: runs.size === 1 ? `${out}.jsonl` : `${out}-${id}.jsonl`,
+      lines: linesOfRuns(some, reducer),
+    }));
   return pipe(
-    [...runs],
-    TE.traverseSeqArray(([id, some]) => {
-      const file = runs.size === 1 ? `${out}.jsonl` : `${out}-${id}.jsonl`;
-      return pipe(writeFile(file, linesOfRuns(some, reducer)), TE.map(() => file));
-    }),
+    files,
+    TE.traverseSeqArray(({ file, lines }) => pipe(writeFile(file, lines), TE.map(() => file))),
     TE.tap(() => writeFile(test, [text.trimEnd()])),
     TE.map((recordings) => {
       const inputs = script.lines.map((line) => [line.node, describeLine(line)] as const);
@@ -172,7 +251,7 @@ function writeResult(
           many(tries, "try", "tries")
         }: ${sentence}`,
         ...inputs.map(([node, input]) => `  ${node} ← ${input}`),
-        `Recordings: ${recordings.join(", ")}; test: ${test}`,
+        `${to === "log" ? "Log" : "Recordings"}: ${recordings.join(", ")}; test: ${test}`,
       ];
     }),
   );
@@ -202,10 +281,16 @@ function isStepCheck(value: unknown): value is StepCheck {
   return typeof value === "function" && value.length > 0;
 }
 
-function isFactory(value: unknown): value is Property {
+function isFactory(value: unknown): value is () => unknown {
   return typeof value === "function";
 }
 
 function isCheck(value: unknown): value is Check {
-  return typeof value === "object" && value !== null && "name" in value && ("stepped" in value || "started" in value);
+  return hasHook(value) && "name" in value;
+}
+
+/** Whether a script would call any method of a check. */
+function hasHook(value: unknown): value is Check {
+  return typeof value === "object" && value !== null &&
+    ["stepped", "started", "crashed", "released"].some((hook) => hook in value);
 }

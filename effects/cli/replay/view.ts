@@ -77,14 +77,16 @@ async function show(
 }
 
 // ---- Check recordings ----
-// Validates recordings before the viewer serves them, so that errors and violations appear in the terminal.
+// Validates recordings before the viewer serves them, so that errors, violations and hints appear in the terminal.
 
 /** Reads all recordings and returns the first error. */
 function checkInput(input: CommandInput, output: Output): TaskEither<Problem, void> {
   return pipe(
     TE.fromEither(attemptNow(() => foreignLogOf(input.recordings))),
     TE.flatMap(() => {
-      const faulty = reportsOf(input.recordings).filter(({ violations }) => violations.length > 0);
+      const faulty = reportsOf(input.recordings).filter(({ hints, violations }) =>
+        violations.length + hints.length > 0
+      );
       for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);
       return input.read((bar) => attempt(() => readAll(input.recordings, bar)));
     }),

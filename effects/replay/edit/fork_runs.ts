@@ -1,16 +1,50 @@
-// Converts a fork to per-node runs, so that it can be written as a recording.
+// Converts a fork to events and to per-node runs, so that it can be written as a message log or as recordings.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { pushTo } from "../common/push_to.ts";
-import type { ForkedTimeline } from "./forked.ts";
+import { entryOf } from "../common/entry_of.ts";
+import { isEqual } from "../message_log/hints/host_contract/recent_steps.ts";
+import { EXACT_TIMES } from "../message_log/translate.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { MIN_UNIX_MS } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
+import type { ForkedTimeline } from "./forked.ts";
+import { eventsOfTimeline, nodeOf, type RunEvent, type StateEvent } from "./run_events.ts";
 
-/** A run under construction. */
+/**
+ * The recorded events up to the fork, followed by the forked ones. A forked step has the number of its recorded step as
+ * its line, until the fork has changed anything. From then on, lines are infinite.
+ */
+export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generator<RunEvent> {
+  const latest = new Map<NodeId, Node>();
+  let at = timeline.length === 0 ? null : timeline.step(1).at;
+  for (const event of eventsOfTimeline(timeline, fork.at)) {
+    at = event.at ?? at;
+    if (event.type === "step") latest.set(event.after.id, event.after);
+    yield event;
+  }
+  const firstChange = Math.min(...fork.diverged.values());
+  for (const [i, { after, before, message, node, outbox, recorded }] of fork.steps.entries()) {
+    // A restart has the time of the step after it.
+    const timed = message === null ? fork.steps.at(i + 1)?.recorded ?? null : recorded;
+    if (timed !== null) at = timeline.step(timed).at ?? at;
+    const [line, previous] = [i < firstChange ? recorded ?? Infinity : Infinity, latest.get(node)];
+    latest.set(node, after);
+    if (message === null) {
+      yield { type: "restart", line, at, state: after };
+      continue;
+    }
+    if (previous === undefined) {
+      yield { type: "start", line, at, state: before, run: timeline.runs.find((run) => run.node === node) };
+    } else if (previous !== before && !isEqual(previous, before)) yield { type: "jump", line, at, state: before };
+    yield { type: "step", line, at, before, message, after, outbox };
+  }
+}
+
+/** A run under construction, or the part of one that follows a jump. */
 interface RunBuilder {
   readonly node: Node;
+  readonly run: number;
   readonly before: number;
   readonly applies: number;
   readonly began: number | null;
@@ -19,38 +53,32 @@ interface RunBuilder {
 
 /** Returns each node's runs: the recorded steps up to the fork, followed by the forked ones. */
 export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMap<NodeId, readonly Run[]> {
-  const runs = new Map<NodeId, RunBuilder[]>();
-  let now = timeline.length === 0 ? null : timeline.step(1).at;
-  const past = timeline.runs.filter(({ first, node }, i) => {
-    return (first > 0 && first <= fork.at) || timeline.runs.findIndex((run) => run.node === node) === i;
-  });
-  for (const { before, first, node, outbox, state } of past) {
-    const apply = outbox.find((effect) => effect.type === "Apply");
-    const began = first === 0 ? now : timeline.step(first).at;
-    pushTo(runs, node, { node: state, before, applies: apply?.entries.at(-1)?.index ?? 0, began, inputs: [] });
-  }
-  const firsts = new Map(past.map((run) => [run.first, run]));
-  const current = new Map<NodeId, number>();
-  const record = (node: NodeId, message: Input["message"]): void => {
-    const run = runs.get(node)?.[current.get(node) ?? 0];
-    run?.inputs.push({ message, ms: Math.max(0, Math.round((now ?? 0) - (run.began ?? now ?? 0))) });
-  };
-  for (let number = 1; number <= fork.at; number++) {
-    const { at, message, node } = timeline.step(number);
-    now = at ?? now;
-    const run = firsts.get(number);
-    if (run !== undefined) current.set(node, (runs.get(node) ?? []).findIndex((one) => one.node === run.state));
-    record(node, message);
-  }
-  for (const { after, message, node, recorded } of fork.steps) {
-    if (recorded !== null) now = timeline.step(recorded).at ?? now;
-    if (message !== null) record(node, message);
-    else {
-      pushTo(runs, node, { node: after, before: 0, applies: startupAppliedIndex(after), began: now, inputs: [] });
-      current.set(node, (runs.get(node)?.length ?? 1) - 1);
+  const runs = new Map<NodeId, RunBuilder[]>(timeline.runs.map(({ node }) => [node, []]));
+  for (const event of eventsOfFork(timeline, fork)) {
+    const own = entryOf(runs, nodeOf(event), () => []);
+    const run = own.at(-1);
+    if ("state" in event) own.push(beginRun(event, run));
+    else if (event.type === "step") {
+      run?.inputs.push({ message: event.message, ms: Math.max(0, Math.round((event.at ?? 0) - (run.began ?? 0))) });
     }
   }
-  return new Map([...runs].map(([id, mine]) => [id, mine.map((run, i) => finishRun(run, i, i + 1 < mine.length))]));
+  for (const run of timeline.runs) {
+    const own = entryOf(runs, run.node, () => []);
+    const at = timeline.length === 0 ? null : timeline.step(1).at;
+    if (own.length === 0) own.push(beginRun({ type: "start", line: 0, at, state: run.state, run }));
+  }
+  return new Map([...runs].map(([id, own]) => [id, own.map((run, i) => finishRun(run, i + 1 < own.length))]));
+}
+
+function beginRun({ at, run, state: node, type }: StateEvent, previous?: RunBuilder): RunBuilder {
+  if (type === "jump" && previous !== undefined) {
+    const before = run?.before ?? previous.before + previous.inputs.length;
+    return { ...previous, node, before, applies: 0, inputs: [] };
+  }
+  const applies = run === undefined
+    ? startupAppliedIndex(node)
+    : run.outbox.find((effect) => effect.type === "Apply")?.entries.at(-1)?.index ?? 0;
+  return { node, run: (previous?.run ?? 0) + 1, before: run?.before ?? 0, applies, began: at, inputs: [] };
 }
 
 /** The index up to which a starting node applies its log, or 0. */
@@ -58,8 +86,8 @@ function startupAppliedIndex({ applied, commit }: Node): number {
   return commit > applied ? commit : 0;
 }
 
-function finishRun({ applies, before, began, inputs, node }: RunBuilder, i: number, again: boolean): Run {
+function finishRun({ applies, before, began, inputs, node, run }: RunBuilder, again: boolean): Run {
   const time = began !== null && began > MIN_UNIX_MS ? O.some(new Date(began).toISOString()) : O.none;
-  const run = runOf(node, [], { sequence: i + 1, run: i + 1, began: time });
-  return { ...run, applies, before, inputs, ended: !again };
+  const segment = { version: EXACT_TIMES, sequence: run, run, began: time };
+  return { ...runOf(node, [], segment), applies, before, inputs, ended: !again };
 }

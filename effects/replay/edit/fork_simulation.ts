@@ -6,9 +6,12 @@ import { isFromPeer, isSelfAddressed } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
 import { laterRun, latestRun } from "../timeline/index/runs.ts";
 import { stepsWhere } from "../timeline/index/steps.ts";
-import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.ts";
+import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 import { ForkedNode, messageKey, type SentMessage } from "./forked_node.ts";
+import { type Origin, originsIn } from "./recorded_hosts.ts";
+import { recover } from "./recovery.ts";
+import { eventsOfTimeline } from "./run_events.ts";
 
 /** The default limit on steps after a fork. */
 const DEFAULT_MAX_STEPS = 100_000;
@@ -31,7 +34,7 @@ export class ForkSimulation {
   readonly #steps: ForkedStep[] = [];
   readonly #vanished: number[] = [];
   readonly #diverged = new Map<NodeId, number>();
-  readonly #starts = new Map<number, TimelineRun>();
+  readonly #origins: ReadonlyMap<number, Origin>;
   #envelopes: Envelope[] = [];
   #now: number;
 
@@ -45,12 +48,13 @@ export class ForkSimulation {
     this.#at = at;
     this.#now = at;
     this.#limit = maxSteps;
-    for (const node of timeline.state(at).values()) this.#machines.set(node.id, new ForkedNode(node, step));
     this.#fates = new RecordedNetwork(timeline, at);
-    const begun = new Set<NodeId>();
-    for (const run of timeline.runs) {
-      if (run.first > at && begun.has(run.node)) this.#starts.set(run.first, run);
-      begun.add(run.node);
+    this.#origins = originsIn(timeline);
+    for (const node of timeline.state(0).values()) this.#machines.set(node.id, new ForkedNode(node, step));
+    // A later restart depends on the snapshots and configurations from before the fork.
+    for (const event of eventsOfTimeline(timeline, at)) {
+      if (event.type === "step") this.#machines.get(event.after.id)?.follow(event);
+      else if ("state" in event) this.#machines.get(event.state.id)?.begin(event.state);
     }
   }
 
@@ -82,21 +86,25 @@ export class ForkSimulation {
   /** Repeats a recorded step if its message still arrives, or replaces its input with `edited`. */
   recorded(step: TimelineStep, edited: Message | undefined): void {
     const { message, node, number } = step;
-    this.#restart(number);
+    this.#repeatState(step);
     if (edited !== undefined) {
       this.#diverge(node, number - 1, number);
       return this.#step(node, edited, "changed", number);
     }
     if (isFromPeer(message)) {
-      return this.#fates.arrives(step) ? this.#step(node, message, "recorded", number) : this.vanish(step);
+      return this.#fates.arrives(step) ? this.#step(node, message, "recorded", number) : this.#omit(step);
     }
     if (this.#diverged.has(node) && isCompletion(message)) return void this.#vanished.push(number);
     this.#step(node, message, "recorded", number);
   }
 
   /** Omits a recorded step. */
-  vanish({ node, number }: TimelineStep): void {
-    this.#restart(number);
+  vanish(step: TimelineStep): void {
+    this.#repeatState(step);
+    this.#omit(step);
+  }
+
+  #omit({ node, number }: TimelineStep): void {
     this.#vanished.push(number);
     this.#diverge(node, number - 1, number);
   }
@@ -124,15 +132,25 @@ export class ForkSimulation {
     this.#finish(machine);
   }
 
-  #send(from: NodeId, { message }: SentMessage): void {
+  #send(from: NodeId, { message, waitsFor }: SentMessage): void {
     if (!isFromPeer(message) || !this.#machines.has(message.to)) return;
     const due = this.#fates.send(from, message, this.#now);
-    for (const at of due) this.#envelopes.push({ message, to: message.to, due: at });
+    // The recording does not show whether this message arrived. It must not arrive in a fork that has changed nothing,
+    // or if the sender's recorded restart may lack the write that it waited for.
+    const mayBeUnsent = this.#diverged.size === 0 ||
+      (waitsFor !== null && !this.#diverged.has(from) && this.#restartsLater(from));
+    for (const at of mayBeUnsent ? [] : due) this.#envelopes.push({ message, to: message.to, due: at });
+  }
+
+  #restartsLater(node: NodeId): boolean {
+    return laterRun(this.#timeline, { node, last: this.#now }) !== undefined;
   }
 
   /** A diverged node's writes and applies complete immediately. */
   #finish(machine: ForkedNode): void {
-    for (let reports = machine.work(); reports !== null; reports = machine.work()) this.#report(machine, reports);
+    for (let reports = machine.work(); reports !== null && !this.over; reports = machine.work()) {
+      this.#report(machine, reports);
+    }
   }
 
   #report({ id }: ForkedNode, reports: readonly Message[]): void {
@@ -148,20 +166,23 @@ export class ForkSimulation {
     if (machine === undefined || this.#diverged.has(id)) return;
     this.#diverged.set(id, this.#steps.length);
     for (const message of this.#fates.unreported(id, last, besides)) this.#step(id, message, "report", null);
-    machine.flush();
+    machine.durableUpTo(Infinity);
     this.#finish(machine);
   }
 
-  #restart(number: number): void {
-    const run = this.#starts.get(number);
-    const machine = run === undefined ? undefined : this.#machines.get(run.node);
-    if (run === undefined || machine === undefined) return;
-    const before = machine.node;
-    if (this.#diverged.has(run.node)) machine.restart(run.state);
-    else machine.begin(run.state);
-    this.#starts.delete(number);
+  /** Repeats the restart or jump before a recorded step, if there is one. */
+  #repeatState({ node, number }: TimelineStep): void {
+    const [origin, machine] = [this.#origins.get(number), this.#machines.get(node)];
+    if (origin === undefined || machine === undefined) return;
+    const [{ recovery }, before, recorded] = [origin, machine.node, this.#timeline.before(number)];
+    const hasDiverged = this.#diverged.has(node);
+    if (recovery === undefined) {
+      if (!hasDiverged) machine.begin(recorded);
+      return;
+    }
+    machine.begin(hasDiverged ? recover(machine.crash, recovery, recorded) : recorded);
     this.#steps.push({
-      node: run.node,
+      node,
       origin: "restart",
       recorded: null,
       message: null,
@@ -169,13 +190,13 @@ export class ForkSimulation {
       after: machine.node,
       outbox: [],
     });
-    if (this.#diverged.has(run.node)) this.#finish(machine);
+    if (hasDiverged) this.#finish(machine);
   }
 
   /** Whether a node was down just before a recorded step. */
   #isDown(node: NodeId, number: number): boolean {
     const run = latestRun(this.#timeline, node, number - 1);
-    return run !== undefined && run.last < number && laterRun(this.#timeline, run) !== undefined;
+    return run !== undefined && run.last < number && run.end !== "gap" && laterRun(this.#timeline, run) !== undefined;
   }
 }
 

@@ -4,7 +4,7 @@
 // - A node diverges at its first changed input. From then on its writes and applies complete immediately.
 // - A message that was also recorded has the same delay, duplication or loss. One that is no longer sent never arrives.
 // - A new message has the delay or loss of the nearest recorded message on the same link.
-// - A recorded restart recovers from the forked disk.
+// - A recorded restart recovers from the forked disk, without what the recorded one had lost (`recovery.ts`).
 import type { Message } from "../../../core/message.ts";
 import { EditError } from "./fork.ts";
 import { ForkSimulation } from "./fork_simulation.ts";

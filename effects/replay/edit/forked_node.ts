@@ -1,181 +1,256 @@
 // A node with a model of its disk and state machine. The model decides whether a recorded input is still possible after
 // an edit, and which state a restart recovers.
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
+import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";
+import type { ConfigurationIds } from "../../../core/configuration.ts";
+import { type Entry, isConfChange, NO_BYTES, NO_ENTRIES, type NodeId } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox, Persist } from "../../../core/outbox.ts";
+import type { Snapshot } from "../../../core/snapshot.ts";
+import { applyEntry, idsOf } from "../../host/pure_host.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
-import {
-  apply,
-  type DurableState,
-  flush,
-  type Host,
-  idsOf,
-  isForPeer,
-  makeSnapshot,
-  runEffects,
-  startHost,
-  type Work,
-} from "../../host/pure_host.ts";
 import { encode, writeMessage } from "../../runtime/wire/mod.ts";
-import { differencesOf } from "../common/difference.ts";
+import { isSelfAddressed } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
+import { type Crash, type Disk, diskOf, type Recovery, withWrite } from "./recovery.ts";
+
+/** A write that the node has requested. */
+export interface Write {
+  readonly persist: Pick<Persist, "sync" | "then">;
+  /** The line of the step that requested it, if the caller knows one. */
+  readonly line: number;
+  /** The disk without this write. Null once the write is durable. */
+  before: Disk | null;
+  /** Whether a crash has cut it off, so that its messages never left. */
+  isLost: boolean;
+  /** The process that requested it. */
+  readonly process: { hasCrashed: boolean };
+}
 
 /** An outgoing message, addressed to a peer or to the node itself. */
 export interface SentMessage {
   readonly message: PeerMessage | Persisted;
   /** The write that must be durable first; null if the message is sent immediately. */
-  readonly waitsFor: Persist | null;
+  readonly waitsFor: Write | null;
 }
 
 export interface TakenStep {
   readonly before: Node;
+  readonly message: Message;
   readonly after: Node;
   readonly outbox: Outbox;
-  readonly sent: readonly SentMessage[];
 }
 
 /** A node together with its simulated disk and state machine. */
 export class ForkedNode {
+  node: Node;
+  /** The last index passed to the state machine. */
+  handed = 0;
+  /** The snapshot that the state machine was asked to restore, until the host reports it. */
+  restored: Snapshot | null = null;
+  /** The snapshots that the node has made or received, oldest first. */
+  snapshots: Snapshot[] = [];
+  /** The index in the latest `Applied`. */
+  #reported = 0;
+  /** The configuration changes that were passed to the state machine, and that the host has not applied. */
+  #changes: Entry[] = [];
+  /** The configuration from each index on, oldest first. */
+  #configurations: { readonly index: number; readonly members: ConfigurationIds }[] = [];
+  /** The disk once all writes are durable. */
+  #disk: Disk;
+  /** The writes that are not known to be durable, oldest first. */
+  #writes: Write[] = [];
+  #process = { hasCrashed: false };
   readonly #reducer: Reducer;
-  #host: Host;
 
   /** The entries of `node` up to its stable index count as durable. */
   constructor(node: Node, reducer: Reducer) {
     this.#reducer = reducer;
-    this.#host = buildHost(node);
-  }
-
-  get node(): Node {
-    return this.#host.node;
+    this.node = node;
+    this.#disk = diskOf(node);
+    this.begin(node);
   }
 
   get id(): NodeId {
-    return this.#host.id;
+    return this.node.id;
   }
 
-  /** The last index passed to the state machine. */
-  get handed(): number {
-    const { node, pending } = this.#host;
-    const last = pending.at(-1);
-    if (last === undefined) return node.applied;
-    return "entry" in last ? last.entry.index : last.snapshot.index;
+  /** The index of the next configuration change that the host must apply, or infinity. */
+  get nextChangeIndex(): number {
+    return this.#changes.at(0)?.index ?? Infinity;
   }
 
-  take(message: Message): TakenStep {
-    if (message.type === "Persisted") this.#finishUpTo(message);
+  /** What a correct host reports for that change. Null if there is none. */
+  get nextChange(): ConfChange | null {
+    return this.#changes.length === 0 ? null : applyEntry(this.node, this.#changes[0])[1] ?? NO_CHANGE;
+  }
+
+  /** What a crash would leave now. */
+  get crash(): Crash {
+    const unfinished = this.#writes.flatMap(({ before, persist }) => persist.sync && before !== null ? [before] : []);
+    const { handed, node, snapshots } = this;
+    const disks = [this.#disk, ...unfinished.reverse()];
+    return { node, disks, snapshots, handed, configurationAt: (index) => this.configurationAt(index) };
+  }
+
+  take(message: Message): TakenStep & { readonly sent: readonly SentMessage[] } {
     const before = this.node;
     const [after, outbox] = this.#reducer(before, message);
-    const [host] = runEffects({ ...this.#host, node: after }, outbox);
-    this.#host = after.applied > before.applied ? { ...host, ...stateMachineOf(after, host.pending) } : host;
-    const sent = outbox.flatMap((effect): readonly SentMessage[] => {
-      if (effect.type === "Send") return [{ message: effect.message, waitsFor: null }];
-      return effect.type === "Persist" ? effect.then.map((message) => ({ message, waitsFor: effect })) : [];
-    });
-    return { before, after, outbox, sent };
+    return { before, message, after, outbox, sent: this.follow({ before, message, after, outbox }) };
+  }
+
+  /** Updates the model after a step that was taken elsewhere, and returns the messages of that step. */
+  follow({ after, message, outbox }: TakenStep, line = 0): readonly SentMessage[] {
+    this.node = after;
+    this.#takeReport(message);
+    const sent: SentMessage[] = [];
+    for (const effect of outbox) {
+      if (effect.type === "Send") sent.push({ message: effect.message, waitsFor: null });
+      if (effect.type === "Apply") this.#hand(effect.entries);
+      if (effect.type === "RestoreSnapshot") this.restored = effect.snapshot;
+      if (effect.type !== "Persist") continue;
+      const waitsFor = this.#addWrite(effect, line);
+      for (const message of effect.then) sent.push({ message, waitsFor });
+    }
+    return sent;
   }
 
   /** Completes a write and all earlier ones. */
-  durable(persist: Persist): void {
-    while (this.#host.queue.includes(persist)) this.#flush();
+  durable(write: Write): void {
+    if (write.before !== null) this.#complete(this.#writes.indexOf(write) + 1);
   }
 
-  /** Makes the node's whole state durable. */
-  flush(): void {
-    const { log } = this.node;
-    this.#host = { ...this.#host, queue: [], disk: { ...buildDisk(this.node), log } };
+  /** Completes the writes that were requested up to a line. */
+  durableUpTo(line: number): void {
+    this.#complete(this.#writes.findLastIndex((write) => write.line <= line) + 1);
   }
 
   /**
    * Completes a pending write, or else a pending apply. Returns the resulting messages, or null if nothing is pending.
    */
   work(): readonly Message[] | null {
-    if (this.#host.queue.length > 0) return this.#flush().filter((message) => !isForPeer(message, this.id));
-    if (this.#host.pending.length === 0) return null;
-    const [host, reports] = apply(this.#host);
-    this.#host = host;
-    return reports;
+    if (this.#writes.length > 0) return this.#complete(1)[0].persist.then.filter(isSelfAddressed);
+    const { handed, nextChange, node, restored } = this;
+    if (restored !== null) return [{ type: "SnapshotAvailable", ...restored }];
+    if (nextChange !== null) return [{ type: "ApplyConfChange", change: nextChange }];
+    const isPending = handed > Math.max(node.applied, this.#reported) && handed <= node.commit;
+    return isPending && O.isNone(node.pendingSnapshot) ? [{ type: "Applied", index: handed }] : null;
   }
 
   /** Takes a snapshot of the applied state without compacting. Returns the messages that announce it. */
   makeSnapshot(): readonly Message[] {
-    const [host, messages] = makeSnapshot(this.#host, { keep: Infinity });
-    this.#host = host;
-    return messages;
+    const { applied: index, log } = this.node;
+    if (index === 0 || !log.knows(index)) return [];
+    return [{
+      type: "SnapshotAvailable",
+      ...log.idAt(index),
+      configuration: this.configurationAt(index),
+      data: NO_BYTES,
+    }];
   }
 
-  /** Resets the node to a state, with a matching disk. */
-  begin(node: Node): void {
-    this.#host = buildHost(node);
+  /** The configuration of the state machine as of an index that was passed to it. */
+  configurationAt(index: number): ConfigurationIds {
+    const { members } = this.#configurations.findLast((one) => one.index <= index) ?? this.#configurations[0];
+    return this.#changes.filter((change) => change.index <= index)
+      .reduce((configuration, change) => applyEntry({ configuration }, change)[0].configuration, members);
   }
 
-  /** Restarts the node: in the `recorded` state if the disk matches it, and otherwise from the disk. */
-  restart(recorded: Node): void {
-    const { disk: { hardState, log, snapshot }, machine: { index: _, ...machine } } = this.#host;
-    const was = buildDisk(recorded);
-    const isAsRecorded = differencesOf(
-      [was.hardState?.term, was.hardState?.vote, was.log],
-      [hardState?.term, hardState?.vote, log],
-    ).length === 0; // ignores the commit index, which may lag or be derived from the applied index
-    if (isAsRecorded || hardState === null) return this.begin(recorded);
-    const { id, options, applied } = this.node;
-    const [first, last] = [log.snapshot.index, log.last.index];
-    const within = (index: number): number => Math.min(Math.max(index, first), last);
-    const disk = { hardState: { ...hardState, commit: within(hardState.commit) }, log, snapshot };
-    const started = startHost({ id, options }, disk, { ...machine, index: within(applied) });
-    this.begin(E.isRight(started) ? started.right[0].node : recorded);
+  /** Starts the node in a state, with a matching disk. The crash before it has cut off `unwritten` writes. */
+  begin(node: Node, { unwritten }: Pick<Recovery, "unwritten"> = { unwritten: 0 }): void {
+    const cutOff = unwritten === 0
+      ? undefined
+      : this.#writes.filter(({ persist }) => persist.sync).slice(-unwritten)[0];
+    const lost = cutOff === undefined ? [] : this.#writes.slice(this.#writes.indexOf(cutOff));
+    for (const write of lost) write.isLost = true;
+    this.#complete(Infinity);
+    this.#process.hasCrashed = true;
+    this.#process = { hasCrashed: false };
+
+    const { applied, commit, configuration, log, pendingSnapshot, snapshot, stable } = this.node = node;
+    this.#disk = diskOf(node);
+    if (stable < log.lastIndex && log.knows(stable)) {
+      const before = { ...this.#disk, log: Log.of(log.snapshot, log.slice(log.first, stable)) };
+      this.#writes.push({ persist: { sync: true, then: [] }, line: 0, before, isLost: false, process: this.#process });
+    }
+    const newest = O.isSome(snapshot) ? snapshot.value.index : applied;
+    this.snapshots = this.snapshots.filter(({ index }) => index <= newest);
+    if (O.isSome(snapshot)) this.#addSnapshot(snapshot.value);
+    this.restored = null;
+    this.#reported = 0;
+    this.#changes = [];
+    this.handed = Math.max(applied, log.snapshot.index);
+    this.#configure(this.handed, configuration);
+    this.#hand(O.isSome(pendingSnapshot) ? NO_ENTRIES : log.slice(this.handed + 1, Math.min(commit, stable)));
   }
 
-  /** Completes all writes up to the one that a `Persisted` message reports. */
-  #finishUpTo({ last }: Persisted): void {
-    const reports = (write: Persist): boolean =>
-      write.then.some((one) =>
-        one.type === "Persisted" && one.last.index === last.index && one.last.term === last.term
+  #takeReport(message: Message): void {
+    if (isSelfAddressed(message)) {
+      this.#complete(
+        this.#writes.findIndex(({ persist }) => persist.then.some((one) => isSameReport(one, message))) + 1,
       );
-    for (let writes = this.#host.queue.findIndex(reports) + 1; writes > 0; writes--) this.#flush();
+    } else if (message.type === "ApplyConfChange") {
+      this.#configure(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
+    } else if (message.type === "Applied") {
+      this.#reported = message.index;
+      while (this.nextChangeIndex <= message.index) this.#changes.shift();
+    } else if (message.type === "SnapshotAvailable") {
+      const { type: _, ...snapshot } = message;
+      this.#addSnapshot(snapshot);
+      if (snapshot.index >= (this.restored?.index ?? 0)) this.restored = null;
+    } else if (message.type === "SnapshotUnavailable") this.restored = null;
   }
 
-  #flush(): readonly Message[] {
-    const { queue: [write, ...later], disk: { log } } = this.#host;
-    const { entries, snapshot } = write;
-    // Writes issued before the recording began are unknown, and may leave a gap.
-    const fits = entries.length === 0 || O.isSome(snapshot) ||
-      (entries[0].index > log.snapshot.index && entries[0].index <= log.last.index + 1);
-    const [host, then] = flush(fits ? this.#host : { ...this.#host, queue: [{ ...write, entries: [] }, ...later] });
-    this.#host = host;
-    return then;
+  #addWrite(persist: Persist, line: number): Write {
+    const write = { persist, line, before: this.#disk, isLost: false, process: this.#process };
+    this.#writes.push(write);
+    this.#disk = withWrite(this.#disk, persist);
+    if (O.isSome(persist.snapshot)) {
+      // The snapshot replaces the work that is still waiting.
+      const snapshot = persist.snapshot.value;
+      [this.#changes, this.handed, this.restored] = [[], snapshot.index, null];
+      this.#addSnapshot(snapshot);
+      this.#configure(snapshot.index, snapshot.configuration);
+    }
+    return write;
   }
+
+  #complete(count: number): readonly Write[] {
+    const completed = this.#writes.splice(0, count);
+    for (const write of completed) write.before = null;
+    return completed;
+  }
+
+  #hand(entries: readonly Entry[]): void {
+    for (const entry of entries) if (isConfChange(entry)) this.#changes.push(entry);
+    this.handed = entries.at(-1)?.index ?? this.handed;
+  }
+
+  #addSnapshot(snapshot: Snapshot): void {
+    if (this.snapshots.at(-1)?.index === snapshot.index) this.snapshots.pop();
+    this.snapshots.push(snapshot);
+  }
+
+  #configure(index: number, members: ConfigurationIds): void {
+    this.#configurations = [...this.#configurations.filter((one) => one.index < index), {
+      index,
+      members: idsOf(members),
+    }];
+  }
+}
+
+/** Whether a message that waits for a write is the one that the node has received from itself. */
+function isSameReport(sent: PeerMessage | Persisted, received: PeerMessage | Persisted): boolean {
+  if (sent.type !== received.type || sent.term !== received.term || !isSelfAddressed(sent)) return false;
+  if (sent.type === "Persisted" && received.type === "Persisted") {
+    return sent.last.index === received.last.index && sent.last.term === received.last.term;
+  }
+  return !("index" in sent && "index" in received) || sent.index === received.index;
 }
 
 /** A map key that is equal for equal messages. */
 export function messageKey(message: Message): string {
   return toBase64(encode(message, writeMessage));
-}
-
-/** Builds a host for `node`: stable entries are on disk, and those also committed are queued for the state machine. */
-function buildHost(node: Node): Host {
-  const { id, applied, commit, stable, log } = node;
-  const first = Math.max(applied, log.snapshot.index) + 1;
-  const handed = log.slice(first, Math.min(commit, stable)).map((entry) => ({ entry }));
-  return { id, node, disk: buildDisk(node), queue: [], ...stateMachineOf(node, handed) };
-}
-
-function buildDisk({ term, vote, commit, log, stable, snapshot }: Node): DurableState {
-  const durable = stable >= log.last.index ? log : Log.of(log.snapshot, log.slice(log.first, stable));
-  const hardState = { term, vote, commit: Math.min(commit, durable.last.index) };
-  return { hardState, log: durable, snapshot: O.toNullable(snapshot) };
-}
-
-/** The state machine at the node's applied index, and its remaining work. */
-function stateMachineOf(
-  { applied, configuration, log }: Node,
-  pending: readonly Work[],
-): Pick<Host, "machine" | "pending"> {
-  return {
-    machine: { index: applied, term: log.termAt(applied), configuration: idsOf(configuration) },
-    pending: pending.filter((work) => ("entry" in work ? work.entry : work.snapshot).index > applied),
-  };
 }

@@ -27,9 +27,9 @@ export class Tries {
     return this.count >= this.#limit;
   }
 
-  /** Counts an attempt. `length` is that of the shortest list so far. */
-  take(length: number): void {
-    this.count++;
+  /** Counts an attempt, or a costly one as `weight` attempts. `length` is that of the shortest list so far. */
+  take(length: number, weight = 1): void {
+    this.count += Math.max(1, Math.min(weight, this.#limit - this.count));
     this.#tried?.(this.count, length);
   }
 }

@@ -12,6 +12,7 @@ import { type Step, step as coreStep } from "../../../core/step.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
 import { differencesOf } from "../common/difference.ts";
+import { isFromPeer } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
 import { type MinimizeOptions, minimizeWith, Tries } from "./minimize.ts";
 import { play, type Script, type ScriptLine, type ScriptStart, type ScriptStep } from "./script.ts";
@@ -35,6 +36,13 @@ export type StepCheck = (step: CheckedStep) => string | null;
 
 /** Creates a check of steps or of a cluster. It is called for each attempt, so the check may keep state. */
 export type Property = () => StepCheck | Check;
+
+/**
+ * A {@linkcode Property}, which may also create a list of checks, as `allChecks` does.
+ *
+ * @ignore
+ */
+export type AnyProperty = () => StepCheck | Check | readonly Check[];
 
 /** Where a script violates a property. */
 export interface Objection {
@@ -67,8 +75,8 @@ export interface ShrinkOptions extends MinimizeOptions {
 }
 
 /** The first violation of `property` in `script`; null if there is none. */
-export function objectionTo(script: Script, property: Property, reducer: Reducer = coreStep): Objection | null {
-  const watcher = new PropertyRunner(script, property());
+export function objectionTo(script: Script, property: AnyProperty, reducer: Reducer = coreStep): Objection | null {
+  const watcher = new PropertyRunner(script.nodes, property());
   const lines: ScriptLine[] = [];
   for (const happened of play(script, reducer)) {
     lines.push(happened.line);
@@ -81,8 +89,21 @@ export function objectionTo(script: Script, property: Property, reducer: Reducer
   return null;
 }
 
+/**
+ * Of a list of checks, keeps the one that `script` violates first. Otherwise a search may end at another one, which is
+ * violated only because the shorter script begins later.
+ */
+export function firstViolatedOf(script: Script, property: AnyProperty, reducer: Reducer): AnyProperty {
+  const checks = [property()].flat();
+  const sentence = checks.length > 1 ? objectionTo(script, property, reducer)?.sentence : undefined;
+  if (sentence === undefined) return property;
+  const only = (i: number): AnyProperty => () => [property()].flat()[i];
+  const first = checks.findIndex((_, i) => objectionTo(script, only(i), reducer)?.sentence === sentence);
+  return first < 0 ? property : only(first);
+}
+
 /** The smallest part of `script` that violates `property`, with the simplest values; null if `script` itself does not. */
-export function shrink(script: Script, property: Property, options: ShrinkOptions = {}): Shrunken | null {
+export function shrink(script: Script, property: AnyProperty, options: ShrinkOptions = {}): Shrunken | null {
   const { step = coreStep, simplify = true } = options;
   const first = objectionTo(script, property, step);
   if (first === null) return null;
@@ -92,9 +113,9 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
     const found = objectionTo(candidate, property, step);
     if (found === null) return null;
     objection = found;
-    return { nodes: candidate.nodes, lines: found.lines };
+    return { ...candidate, lines: found.lines };
   };
-  let best: Script = { nodes: script.nodes, lines: first.lines };
+  let best: Script = { ...script, lines: first.lines };
   for (const late of suffixScripts(best, step)) {
     tries.take(best.lines.length);
     const found = attempt(late);
@@ -104,9 +125,11 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
   }
   for (let size = Infinity; size > sizeOf(best) && !tries.over;) {
     size = sizeOf(best);
-    const { nodes } = best;
-    const lines = minimizeWith(best.lines, (part) => attempt({ nodes, lines: part })?.lines ?? null, tries);
-    best = { nodes, lines };
+    const whole = best;
+    best = {
+      ...whole,
+      lines: minimizeWith(whole.lines, (lines) => attempt({ ...whole, lines })?.lines ?? null, tries),
+    };
     if (simplify) best = simplifyScript(best, attempt, tries);
   }
   // The last attempt may have been rejected, so replay the best script to get its violation.
@@ -178,31 +201,51 @@ function sizeOf({ nodes, lines }: Script): number {
 }
 
 /** Runs a property over the steps of a script. */
-class PropertyRunner {
-  readonly #property: StepCheck | Check;
+export class PropertyRunner {
+  readonly #stepCheck: StepCheck | null;
+  readonly #checks: readonly Check[];
   readonly #hosts: readonly ScriptHost[];
 
-  constructor({ nodes }: Script, property: StepCheck | Check) {
-    this.#property = property;
+  constructor(nodes: readonly Node[], property: StepCheck | Check | readonly Check[]) {
+    this.#stepCheck = typeof property === "function" ? property : null;
+    this.#checks = typeof property === "function" ? [] : [property].flat();
     this.#hosts = nodes.map((node) => new ScriptHost(node));
-    for (const host of this.#hosts) this.#guarded((check) => check.started?.(host, host.node, [], this.#cluster));
+    for (const host of this.#hosts) {
+      this.#guarded((check) => check.started?.(host, host.node, outboxOfStart(host.node), this.#cluster));
+    }
   }
 
   see(happened: ScriptStep | ScriptStart): string | null {
-    const host = this.#hosts.find(({ id }) => id === happened.line.node);
+    return "outbox" in happened
+      ? this.stepped({ ...happened, message: happened.line.message })
+      : this.restarted(happened.node);
+  }
+
+  restarted(node: Node): string | null {
+    const host = this.#hosts.find(({ id }) => id === node.id);
     if (host === undefined) return null;
-    if (!("outbox" in happened)) {
-      host.node = happened.node;
-      host.incarnation++;
-      return this.#guarded((check) => {
-        check.crashed?.(host, this.#cluster);
-        check.started?.(host, host.node, [], this.#cluster);
-      });
-    }
-    const { before, after, outbox, number, line: { message } } = happened;
+    host.node = node;
+    host.incarnation++;
+    return this.#guarded((check) => {
+      check.crashed?.(host, this.#cluster);
+      check.started?.(host, node, outboxOfStart(node), this.#cluster);
+    });
+  }
+
+  stepped({ after, before, message, number, outbox }: CheckedStep): string | null {
+    const host = this.#hosts.find(({ id }) => id === before.id);
+    if (host === undefined) return null;
     host.node = after;
-    if (typeof this.#property === "function") return this.#property({ number, before, message, after, outbox });
-    return this.#guarded((check) => check.stepped?.({ host, before, message, after, outbox }, this.#cluster));
+    if (this.#stepCheck !== null) return this.#stepCheck({ number, before, message, after, outbox });
+    return this.#guarded((check) => {
+      // Only its arrival shows that a message has left its sender.
+      if (isFromPeer(message)) check.released?.(message, this.#viewOf(message.from), this.#cluster);
+      check.stepped?.({ host, before, message, after, outbox }, this.#cluster);
+    });
+  }
+
+  #viewOf(id: NodeId): HostView {
+    return this.#hosts.find((host) => host.id === id) ?? { id, incarnation: 1, node: null, log: () => Log.after() };
   }
 
   get #cluster(): ClusterView {
@@ -210,15 +253,20 @@ class PropertyRunner {
   }
 
   #guarded(show: (check: Check) => void): string | null {
-    if (typeof this.#property === "function") return null;
     try {
-      show(this.#property);
+      this.#checks.forEach((check) => show(check));
       return null;
     } catch (error) {
       if (error instanceof Violation) return error.message;
       throw error;
     }
   }
+}
+
+/** A script has only the state that `start` has returned. */
+function outboxOfStart({ applied, commit, log, pendingSnapshot, stable }: Node): Outbox {
+  const last = Math.min(commit, stable);
+  return applied < last && O.isNone(pendingSnapshot) ? [{ type: "Apply", entries: log.slice(applied + 1, last) }] : [];
 }
 
 class ScriptHost implements HostView {
@@ -292,7 +340,7 @@ function mapLines(script: Script, change: (message: Message) => Message): Script
 function mapTerms(script: Script, change: (term: number) => number): Script {
   const nodes = script.nodes.map((node) => asNode(node, mapTermFields(node, change)));
   const changed = mapLines(script, (message) => asMessage(message, mapTermFields(message, change)) ?? message);
-  return { nodes, lines: changed.lines };
+  return { ...changed, nodes };
 }
 
 function termsIn({ nodes, lines }: Script): readonly number[] {

@@ -13,6 +13,7 @@ import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";
 import { World } from "../../core/properties/world.ts";
+import { tempDirectory } from "../../support/directory.ts";
 
 /** What a host does wrong: the state in which it restarts a node, or the message that it gives to a node. */
 export interface Mistake {
@@ -150,6 +151,19 @@ export function filePerNode({ processes }: RecordedRun, prefix = ""): Files {
 /** The names, like process ids, say nothing about the order. */
 export function filePerProcess({ processes }: RecordedRun, prefix = ""): Files {
   return new Map(processes.map((process, i) => [`${prefix}pid-${(i + 1) * 7_919 % 1_009}`, textOf(process)]));
+}
+
+/** Saves the files in a new directory, and returns its path. */
+export function saved(files: Files): string {
+  const directory = tempDirectory();
+  for (const [name, text] of files) {
+    if (text !== "") Deno.writeTextFileSync(`${directory}/${name.includes(".") ? name : `${name}.jsonl`}`, text);
+  }
+  return directory;
+}
+
+export function sharedFile(lines: readonly string[]): Files {
+  return new Map([["shared.jsonl", `${lines.join("\n")}\n`]]);
 }
 
 /** The reports that `replay` gives for a directory of these files. */

@@ -36,7 +36,7 @@ import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../../json/struct.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
-const MAX_TICKS = 10_000;
+export const MAX_TICKS = 10_000;
 
 /** Whether a line is a step or a state of `recordLog`, and not another implementation's message in the same envelope. */
 export function isRecordedStep(text: string): boolean {

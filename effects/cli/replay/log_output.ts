@@ -1,0 +1,35 @@
+// Writes a run as a message log, for the option `--to log` of `export`, `fork` and `shrink`.
+import * as E from "fp-ts/lib/Either.js";
+import { type RunEvent, withAppliedCommands } from "../../replay/edit/run_events.ts";
+import { writeLog } from "../../replay/edit/write_log.ts";
+import type { Findings } from "../../replay/message_log/findings.ts";
+import { findingsIn } from "../../replay/message_log/read_log.ts";
+import { findingsBehind } from "../../replay/message_log/translate.ts";
+import type { NodeRecording } from "../../replay/open/read_recordings.ts";
+import type { Timeline } from "../../replay/timeline/timeline.ts";
+
+/**
+ * The lines of a log with `events`, which belong to the `timeline` of `recordings` or to a fork of it. It is one log in
+ * the order of the steps, unless `replay` would find something else in that form than in the logs of the processes.
+ */
+export function logOf(
+  events: () => Iterable<RunEvent>,
+  timeline: Timeline,
+  recordings: readonly NodeRecording[],
+): Iterable<string> {
+  const logs = findingsBehind(recordings);
+  const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
+  function* linesOf(isByProcess: boolean): Generator<string> {
+    const all = withAppliedCommands(events(), timeline, logs);
+    for (const { text } of writeLog(all, { hasTimes: true, isByProcess, startsLate })) yield text;
+  }
+  if (!logs.some(({ story }) => story.isJoined)) return linesOf(false);
+  const [shared, byProcess] = [[...linesOf(false)], [...linesOf(true)]];
+  return verdictOf(shared) === verdictOf(byProcess) ? shared : byProcess;
+}
+
+function verdictOf(lines: readonly string[]): string {
+  const kindsOf = ({ hints, violations }: Findings): string =>
+    [...new Set([...violations.map(({ rule }) => rule), ...hints.map(({ kind }) => kind)])].sort().join();
+  return E.match(() => "unreadable", kindsOf)(findingsIn(lines));
+}

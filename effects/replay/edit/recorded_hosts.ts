@@ -1,0 +1,107 @@
+// Follows the hosts of an unedited run, to learn what an edited run needs to repeat their restarts.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
+import { step } from "../../../core/step.ts";
+import { Restarts } from "../message_log/hints/host_contract/restarts.ts";
+import { isJustStarted } from "../message_log/hints/host_contract/watcher.ts";
+import { isCopy } from "../message_log/native/stated_logs.ts";
+import { jumpsOf } from "../timeline/packed_timeline.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { ForkedNode, type SentMessage } from "./forked_node.ts";
+import { recover, type Recovery, recoveryOf } from "./recovery.ts";
+import { eventsOfTimeline, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
+
+/**
+ * How a recorded state follows from the steps before it.
+ *
+ * @ignore
+ */
+export interface Origin {
+  /** Absent if the node has not restarted. */
+  readonly recovery?: Recovery;
+  /** Set if nothing but the record explains the state. It then holds only after the state with this outline. */
+  readonly follows?: string;
+}
+
+export class RecordedHosts {
+  readonly nodes = new Map<NodeId, ForkedNode>();
+  readonly #events: () => Iterable<RunEvent>;
+  #durableLines: ReadonlyMap<number, number> | null = null;
+
+  /** `events` is read once more at the first restart, because a later delivery can prove that a write was durable. */
+  constructor(events: () => Iterable<RunEvent>) {
+    this.#events = events;
+  }
+
+  stepped(event: StepEvent): readonly SentMessage[] {
+    return this.nodes.get(event.after.id)?.follow(event, event.line) ?? [];
+  }
+
+  /** Returns null for the first state of a node. */
+  stated({ line, state, type }: StateEvent): Origin | null {
+    const host = this.nodes.get(state.id);
+    if (type === "start" || host === undefined) {
+      this.nodes.set(state.id, new ForkedNode(state, step));
+      return null;
+    }
+    const follows = outlineOf(host.node);
+    if (type === "jump") {
+      host.node = state;
+      return { follows };
+    }
+    this.#durableLines ??= durableLinesOf(this.#events());
+    host.durableUpTo(this.#durableLines.get(line) ?? 0);
+    const recovery = recoveryOf(host.crash, state);
+    const isExplained = outlineOf(recover(host.crash, recovery, state)) === outlineOf(state);
+    host.begin(state, recovery);
+    return isExplained ? { recovery } : { recovery, follows };
+  }
+}
+
+/** The origin of each state in a timeline, by the step that follows it. A node's first state has none. */
+export function originsIn(timeline: Timeline): ReadonlyMap<number, Origin> {
+  const origins = new Map<number, Origin>();
+  if (timeline.runs.length === timeline.nodes.length && jumpsOf(timeline).length === 0) return origins;
+  const hosts = new RecordedHosts(() => eventsOfTimeline(timeline));
+  for (const event of eventsOfTimeline(timeline)) {
+    if (event.type === "step") hosts.stepped(event);
+    const origin = "state" in event ? hosts.stated(event) : null;
+    if (origin !== null) origins.set(Math.ceil(event.line), origin);
+  }
+  return origins;
+}
+
+/** Takes the evidence from the same place as the hints of `replay`, so that both see the same losses. */
+function durableLinesOf(events: Iterable<RunEvent>): ReadonlyMap<number, number> {
+  const restarts = new Restarts(true);
+  for (const event of events) {
+    if (event.type === "step") restarts.stepped(event);
+    if (event.type === "start" || event.type === "restart") {
+      restarts.started(event.state, event.line, !isJustStarted(event.state));
+    }
+  }
+  return restarts.durableLines();
+}
+
+/** Repeats a recorded change of state on a node of an edited run. Returns false if it no longer applies. */
+export function repeatState(host: ForkedNode, recorded: Node, { follows, recovery }: Origin): boolean {
+  const isAsRecorded = follows === outlineOf(host.node) && !hasOtherCommands(host.node, recorded);
+  if (recovery !== undefined) host.begin(isAsRecorded ? recorded : recover(host.crash, recovery, recorded), recovery);
+  else if (isAsRecorded) host.node = recorded;
+  return recovery !== undefined || isAsRecorded;
+}
+
+function outlineOf({ applied, commit, configuration, log, role, snapshot, term, vote }: Node): string {
+  const snapshotIndex = O.isSome(snapshot) ? snapshot.value.index : 0;
+  const indexes = [log.snapshot.index, snapshotIndex, applied, commit, log.lastIndex];
+  return [role, term, O.toNullable(vote), log.last.term, ...indexes, ...configuration.members].join();
+}
+
+/** Whether an edit has put another command at a position that both logs have. */
+function hasOtherCommands({ log: a }: Node, { log: b }: Node): boolean {
+  for (let index = Math.max(a.first, b.first); index <= Math.min(a.lastIndex, b.lastIndex); index++) {
+    if (a.termAt(index) === b.termAt(index) && !isCopy(a.at(index), b.at(index))) return true;
+  }
+  return false;
+}

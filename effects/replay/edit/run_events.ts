@@ -1,0 +1,133 @@
+// A run of a cluster as a sequence of events. Forks, scripts, `shrink` and `export` all start from this one form, whether
+// the run comes from a timeline or from a message log.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Tick } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { pushTo } from "../common/push_to.ts";
+import type { Findings } from "../message_log/findings.ts";
+import type { AppliedCommand, Events } from "../message_log/log_event.ts";
+import { kindOfState, LogFold, type LogStep, type StateKind } from "../message_log/log_fold.ts";
+import type { DiskMode } from "../message_log/native/log_line.ts";
+import type { Reducer } from "../recording/run.ts";
+import { jumpsOf } from "../timeline/packed_timeline.ts";
+import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
+
+/** In the events of a timeline, `line` is the number of the step. */
+export interface StepEvent extends LogStep {
+  readonly type: "step";
+}
+
+export interface StateEvent extends Pick<LogStep, "at" | "line"> {
+  readonly type: Exclude<StateKind, "same">;
+  readonly state: Node;
+  /** The run, or the part of one, that begins in this state. */
+  readonly run?: TimelineRun | undefined;
+}
+
+/** A line `raftfold: applied`. */
+export interface AppliedEvent extends Pick<LogStep, "at" | "line"> {
+  readonly type: "applied";
+  readonly applied: AppliedCommand;
+}
+
+export type RunEvent = StepEvent | StateEvent | AppliedEvent;
+
+export function nodeOf(event: RunEvent): NodeId {
+  return event.type === "step" ? event.after.id : event.type === "applied" ? event.applied.node : event.state.id;
+}
+
+/** Gives the longest election timeout, so that the node does not campaign at once. */
+export const PATIENT_TICK: Tick = { type: "Tick", random: 0.99 };
+
+/** A log shows a state only through a step, so this adds a tick after a restart that ends its node's events. */
+export function withFinalTicks(events: readonly RunEvent[], reducer: Reducer): readonly RunEvent[] {
+  const lastEvents = new Map<NodeId, RunEvent>();
+  for (const event of events) if (event.type !== "applied") lastEvents.set(nodeOf(event), event);
+  return events.concat([...lastEvents.values()].flatMap((event): readonly StepEvent[] => {
+    if (event.type !== "restart" && event.type !== "jump") return [];
+    const { at, line, state: before } = event;
+    const [after, outbox] = reducer(before, PATIENT_TICK);
+    return [{ type: "step", line: line + 0.25, at, before, message: PATIENT_TICK, after, outbox }];
+  }));
+}
+
+/** The events of a timeline up to its step `last`. A state comes half a line before the step that it precedes. */
+export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.length): Generator<RunEvent> {
+  const runs = new Map(timeline.runs.map((run) => [run.first, run]));
+  const jumps = new Set(jumpsOf(timeline));
+  const latest = new Map<NodeId, TimelineRun>();
+  for (let line = 1; line <= last; line++) {
+    const { at, message, node, outbox } = timeline.step(line);
+    const [before, run] = [timeline.before(line), runs.get(line)];
+    if (run !== undefined || jumps.has(line)) {
+      const type = run === undefined ? "jump" : kindOfRun(latest.get(node), run);
+      yield { type, line: line - 0.5, at, state: before, run };
+      if (run !== undefined) latest.set(node, run);
+    }
+    yield { type: "step", line, at, before, message, after: timeline.after(line), outbox };
+  }
+}
+
+/** `previous` is the run of the same node before it. After a gap, the same process continues. */
+export function kindOfRun(previous: TimelineRun | undefined, { run }: TimelineRun): StateEvent["type"] {
+  return previous === undefined ? "start" : previous.end === "gap" && previous.run === run ? "jump" : "restart";
+}
+
+/** The events of a native message log. */
+export function* eventsOfLog(events: Events, disk: DiskMode): Generator<RunEvent> {
+  const fold = new LogFold(disk);
+  const stepped = new Set<NodeId>();
+  for (const event of events) {
+    const { at, happened, line, node } = event;
+    if ("applied" in happened) yield { type: "applied", line, at, applied: happened.applied };
+    if ("state" in happened) {
+      const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened.state);
+      if (type !== "same") yield { type, line, at, state: happened.state };
+    }
+    for (const step of fold.take(event)) {
+      stepped.add(node);
+      yield { type: "step", ...step };
+    }
+  }
+}
+
+/**
+ * Adds the lines `raftfold: applied` of native logs to the events of their timeline. Each one follows the step before it
+ * in its file.
+ */
+export function* withAppliedCommands(
+  events: Iterable<RunEvent>,
+  timeline: Timeline,
+  logs: readonly Findings[],
+): Generator<RunEvent> {
+  const following = appliedCommandsByPlace(logs);
+  for (const event of events) {
+    yield event;
+    if (following.size === 0 || event.type !== "step" || event.line > timeline.length) continue;
+    const { at, file } = timeline.step(event.line).place;
+    for (const applied of following.get(`${at} ${file}`) ?? []) {
+      yield { type: "applied", line: event.line, at: null, applied };
+    }
+    following.delete(`${at} ${file}`);
+  }
+}
+
+function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedCommand[]> {
+  const commands = new Map<string, AppliedCommand[]>();
+  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native?.hasStatements)) {
+    // A host may apply entries when it starts, before the first step in its file.
+    const [latest, early] = [new Map<string, number>(), new Map<string, AppliedCommand[]>()];
+    for (const { events } of groups) {
+      for (const { happened, line: number } of events) {
+        const { file, line } = locate(number);
+        if ("applied" in happened && !latest.has(file)) pushTo(early, file, happened.applied);
+        else if ("applied" in happened) pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
+        else if ("message" in happened) {
+          if (!latest.has(file)) commands.set(`${line} ${file}`, early.get(file) ?? []);
+          latest.set(file, line);
+        }
+      }
+    }
+  }
+  return commands;
+}

@@ -1,0 +1,76 @@
+// Shrinks the run of a message log to one that still has what `replay` found in the original, and nothing else.
+//
+// The same words are not enough. Removing a report would create a hint about a missing one, and a restart that has lost
+// entries because of a snapshot would also lose them without the snapshot. A test of the host would pass on both logs.
+// So the hint must come from the same recorded line, and its node must have been through the same things.
+import * as E from "fp-ts/lib/Either.js";
+import { step } from "../../../../core/step.ts";
+import { lineOf } from "../../message_log/hints/host_contract/host_check.ts";
+import { findingsIn } from "../../message_log/read_log.ts";
+import type { Tries } from "../minimize.ts";
+import { eventsOfLog, type RunEvent } from "../run_events.ts";
+import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "../target.ts";
+import { type LogStyle, writeLog } from "../write_log.ts";
+import { circumstancesOf } from "./circumstances.ts";
+import { scenarioOf, wasSent } from "./scenario.ts";
+import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_scenario.ts";
+
+/**
+ * Returns the lines of a small log with the target's findings. Null if the log cannot be played as a scenario, because it
+ * is another implementation's, or lacks steps on which its findings depend.
+ */
+export function shrinkByPlaying(target: Target, tries: Tries): readonly string[] | null {
+  const { findings: { log: { native } }, group, hint } = target;
+  if (native === null) return null;
+  const proof = [...hint === null ? [] : [lineOf(hint.finding)], ...citedLines(target)];
+  const last = Math.max(...proof);
+  const logged = group.events.slice(0, group.events.findLastIndex(({ line }) => line <= last) + 1);
+  const events = (): Iterable<RunEvent> => eventsOfLog(logged, native.disk);
+  const scenario = scenarioOf(events);
+  const judgeIn = judgesOf(target, events);
+  // Times would show the removed steps as pauses.
+  const style = { hasTimes: hint?.finding.mistake.kind === "no-ticks-for-long", mergesTicks: true };
+  const sent = scenario.actions.filter(wasSent);
+  // Unsent messages stay only if they are the host's mistake. Some proofs hold only for separate processes.
+  for (const actions of sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent]) {
+    for (const isByProcess of native.isJoined ? [false, true] : [false]) {
+      const options = { judge: judgeIn({ ...style, isByProcess }), reducer: step, tries };
+      const first = beginSearch({ ...scenario, actions }, proof, options);
+      const verdict = first === null ? null : shrinkScenario(scenario, first, options).verdict;
+      if (verdict?.flaws === 0) return verdict.lines;
+    }
+  }
+  return null;
+}
+
+interface LogVerdict extends Verdict {
+  readonly lines: readonly string[];
+}
+
+/** `original` has the events of the unedited run. */
+function judgesOf(target: Target, original: () => Iterable<RunEvent>): (style: LogStyle) => Judge<LogVerdict> {
+  const { hint } = target;
+  const circumstances = circumstancesOf(target, original, (line) => line);
+  const anchor = hint === null ? null : lineOf(hint.finding);
+  return (style) => (events) => {
+    // This test is much quicker than checking the log.
+    if (anchor !== null && !events.some(({ line }) => line === anchor)) return null;
+
+    const written = [...writeLog(events, style)];
+    const lines = written.map(({ text }) => text);
+    const findings = findingsIn(lines);
+    const found = E.isRight(findings) ? targetOf(findings.right) : null;
+    if (found === null || !beginsAlike(target, found)) return null;
+    const at = (line: number) => written[found.findings.story.locate(line).line - 1];
+    if (found.hint !== null && !isFrom(at(lineOf(found.hint.finding)), anchor)) return null;
+    const present = circumstancesOf(found, () => events, (line) => at(line).last.line);
+    if ([...circumstances].some((one) => !present.has(one))) return null;
+    const proof = new Set(citedLines(found).flatMap((line) => [at(line).event, at(line).last]));
+    return { lines, proof, size: lines.length, flaws: countNewKinds(target, found) };
+  };
+}
+
+/** Whether a written line, which may stand for several ticks, comes from a recorded one. */
+function isFrom({ event, last }: { readonly event: RunEvent; readonly last: RunEvent }, line: number | null): boolean {
+  return line !== null && event.line <= line && line <= last.line;
+}

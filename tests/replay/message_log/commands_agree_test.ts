@@ -1,0 +1,180 @@
+/** All commands see the same run in a message log, and `explain` reports exactly the faults that were injected. */
+import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import { view } from "../../../effects/cli/replay/view.ts";
+import { explainLeadership, explainOddities, findingsOf, openTimeline } from "../../../effects/replay/mod.ts";
+import type { LogReport } from "../../../effects/replay/message_log/mod.ts";
+import type { Finding } from "../../../effects/replay/mod.ts";
+import { CapturedOutput } from "../../cli/captured_output.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { times } from "../../support/times.ts";
+import { filePerNode, type Files, MISTAKES, recordRun, saved, sharedFile, withLostEndings } from "./recorded_runs.ts";
+import {
+  EXAMPLE_MISTAKES,
+  type ExampleMistake,
+  type Fault,
+  hostThat,
+  storm,
+  TICK_MS,
+  type TimedCluster,
+} from "./timed_runs.ts";
+
+const seeds = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1);
+
+// ---- Violations and hints ----
+
+function kindsIn(json: string): readonly string[] {
+  const { hints, violations }: Pick<LogReport, "hints" | "violations"> = JSON.parse(json);
+  return [...new Set([...violations.map(({ rule }) => rule), ...hints.map(({ kind }) => kind)])].sort();
+}
+
+async function viewed(path: string): Promise<string> {
+  const output = new CapturedOutput();
+  const options = { files: [path], run: undefined, port: 0, open: false, follow: false, json: false };
+  assertEquals(right(await view(options, output, AbortSignal.abort())()), 0);
+  return output.errors.join("\n");
+}
+
+/** Returns whether `replay` has found anything. Files that are not joined have no single run to agree on. */
+async function assertAgreement(files: Files, label: string): Promise<boolean> {
+  const [logs, copy] = [saved(files), `${tempDirectory()}/copy.jsonl`];
+  const { out } = await run("replay", logs, "--json");
+  const { hints, recordings, violations } = JSON.parse(out);
+  if (recordings.length > 1) return false;
+  const kinds = kindsIn(out);
+  assertEquals(kindsIn((await run("explain", logs, "--json")).out), kinds, `${label}: explain`);
+  const shown = await viewed(logs);
+  for (const { message } of [...violations.slice(0, 1), ...hints]) {
+    assertStringIncludes(shown, message, `${label}: view`);
+  }
+  for (const command of [["export", logs], ["fork", logs, "--at", "5"]]) {
+    const { code, err } = await run(...command, "--to", "log", "--out", copy);
+    assertEquals(code, 0, `${label}: ${err}`);
+    assertEquals(kindsIn((await run("replay", copy, "--json")).out), kinds, `${label}: ${command[0]}`);
+  }
+  return kinds.length > 0;
+}
+
+for (const [name, mistake] of Object.entries({ "is correct": {}, ...MISTAKES })) {
+  const test = ["is correct", "forgets its vote"].includes(name) ? landingTest : releaseTest;
+  test(`all commands name the violations and hints of replay if a host ${name}`, async () => {
+    let found = 0;
+    for (const seed of seeds(times(60, test === landingTest ? 2 : 8))) {
+      const recorded = recordRun(seed, mistake);
+      const layouts = {
+        shared: sharedFile(recorded.shared),
+        whole: filePerNode(recorded),
+        killed: filePerNode(withLostEndings(recorded, seed)),
+      };
+      for (const [layout, files] of Object.entries(layouts)) {
+        found += Number(await assertAgreement(files, `seed ${seed}, ${layout}`));
+      }
+    }
+    if (name in MISTAKES) assertGreater(found, 0, "the mistake must show in some run");
+  });
+}
+
+for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
+  releaseTest(`all commands name the violations and hints of replay if the example ${mistake}`, async () => {
+    const hostClass = await hostThat(mistake);
+    for (const seed of seeds(times(12, 1))) {
+      const cluster = await storm(seed, { hostClass, statesDigests: seed % 2 === 1 });
+      await assertAgreement(sharedFile(cluster.shared), `seed ${seed}, shared`);
+      await assertAgreement(cluster.filePerNode, `seed ${seed}, a file per node`);
+    }
+  });
+}
+
+// ---- Incidents ----
+
+/** A log shows a crash up to one tick early, and a start up to one tick late. */
+const TOLERANCE_MS = 3.5 * TICK_MS;
+
+function isNear(a: number, b: number): boolean {
+  return a === b || Math.abs(a - b) <= TOLERANCE_MS;
+}
+
+/** Whether the injected faults make a finding true. Findings about symptoms, such as slow writes, need no fault. */
+function isTrue({ cause, from, to }: Finding, { faults, options }: TimedCluster, isShared: boolean): boolean {
+  const end = to ?? Infinity;
+  const within = (kind: Fault["kind"], node: number): readonly Fault[] =>
+    faults.filter((one) => one.kind === kind && one.node === node && one.from < end && one.to > from);
+  switch (cause.type) {
+    case "Crashed":
+      return [cause.node, ...cause.others ?? []].every((node) => {
+        const crashes = within("crash", node);
+        return crashes.length > 0 && isNear(crashes[0].from, from) && isNear(crashes.at(-1)!.to, end) &&
+          (cause.others !== undefined || crashes.length >= cause.times);
+      });
+    case "Down":
+      return within("crash", cause.node).some((one) => isNear(one.from, from));
+    case "StoodStill": {
+      const pauses = within("pause", cause.node);
+      return pauses.length > 0 && isNear(pauses[0].from, from) && isNear(pauses.at(-1)!.to, end);
+    }
+    case "ClockDiffers":
+      return !isShared && isNear(cause.byMs, options.skews?.get(cause.node) ?? 0);
+    case "Cut":
+    case "LostMessages":
+      return [...cause.senders, ...cause.receivers].some((node) => within("partition", node).length > 0);
+    case "Restarted":
+    case "SlowDisk":
+    case "SlowMessages":
+      return false;
+    case "Empty":
+    case "LostData":
+      return false;
+    default:
+      return true;
+  }
+}
+
+async function assertIncidents(cluster: TimedCluster, isShared: boolean, label: string): Promise<void> {
+  const timeline = right(await openTimeline([saved(isShared ? sharedFile(cluster.shared) : cluster.filePerNode)]));
+  const findings = findingsOf(timeline);
+  assertEquals(
+    findings.filter((one) => !isTrue(one, cluster, isShared)),
+    [],
+    `${label}: ${JSON.stringify(cluster.faults)}`,
+  );
+
+  const anomalies = explainOddities(timeline).map(({ text }) => text).join("\n");
+  for (const node of timeline.nodes) {
+    const restarts = cluster.faults.filter((one) => one.kind === "crash" && one.node === node && one.to < Infinity);
+    const [said, count = 1] = new RegExp(`Node ${node} stopped abruptly(?: (\\d+) times)?`).exec(anomalies) ?? [];
+    assertEquals(said === undefined ? 0 : Number(count), restarts.length, `${label}: the restarts of node ${node}`);
+    for (const { from, to } of restarts) {
+      const isReported = findings.some(({ cause, ...span }) =>
+        (cause.type === "Crashed" ? [cause.node, ...cause.others ?? []].includes(node) : cause.type === "LostData") &&
+        span.from <= to + TOLERANCE_MS && (span.to ?? Infinity) >= from
+      );
+      assert(isReported, `${label}: the outage of node ${node} from ${from} is not reported`);
+    }
+  }
+  for (const node of isShared ? [] : cluster.options.skews?.keys() ?? []) {
+    assert(findings.some(({ cause }) => cause.type === "ClockDiffers" && cause.node === node), `${label}: the clock`);
+  }
+  const [, leaders, elections] = /(\d+) leaders? w\w+ elected, in (\d+) election/.exec(
+    explainLeadership(timeline)[0].text,
+  )!;
+  assert(Number(leaders) <= Number(elections), `${label}: ${leaders} leaders in ${elections} elections`);
+}
+
+for (const mistake of [null, "steps a stale state after an await"] as const) {
+  const test = mistake === null ? landingTest : releaseTest;
+  test(`explain reports the injected faults and no others if the example ${mistake ?? "is correct"}`, async () => {
+    const hostClass = mistake === null ? undefined : await hostThat(mistake);
+    const kinds = new Set<string>();
+    for (const seed of seeds(times(100, 3))) {
+      const skews = new Map(seed % 2 === 0 ? [[1 + seed % 3, seed % 4 === 0 ? 2_500 : -60_000]] : []);
+      const cluster = await storm(seed, { hostClass, skews });
+      for (const { kind } of cluster.faults) kinds.add(kind);
+      for (const isShared of [true, false]) {
+        await assertIncidents(cluster, isShared, `seed ${seed}, shared: ${isShared}`);
+      }
+    }
+    assertEquals([...kinds].sort(), ["crash", "partition", "pause"]);
+  });
+}

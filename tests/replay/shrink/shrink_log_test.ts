@@ -1,0 +1,38 @@
+/** `shrink` reduces the failing logs of random runs to a few dozen lines, and keeps their first findings. */
+import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { times } from "../../support/times.ts";
+import { filePerNode, MISTAKES, recordRun, sharedFile, withLostEndings } from "../message_log/recorded_runs.ts";
+import { assertOnlySentMessages, shrunk } from "./shrunk_logs.ts";
+
+const MAX_LINES = 72;
+
+for (const [name, mistake] of Object.entries(MISTAKES)) {
+  releaseTest(`shrink keeps what replay finds if a host ${name}`, async () => {
+    let count = 0;
+    for (let seed = 1; seed <= times(40, 3); seed++) {
+      const recorded = recordRun(seed, mistake);
+      const layouts = [
+        sharedFile(recorded.shared),
+        filePerNode(recorded),
+        filePerNode(withLostEndings(recorded, seed)),
+      ];
+      for (const [i, files] of layouts.entries()) {
+        const label = `seed ${seed}, layout ${i}`;
+        const result = await shrunk(files, label);
+        if (result === null) continue;
+        count++;
+        if (i === 2) continue;
+        assertLessOrEqual(result.lines, MAX_LINES, label);
+        if (mistake.receive === undefined) assertOnlySentMessages(result.text, label);
+      }
+    }
+    assertGreater(count, 0, "the mistake must show in some run");
+  });
+}
+
+landingTest("shrink finds nothing to keep in a correct run", async () => {
+  for (let seed = 1; seed <= times(20, 2); seed++) {
+    assertEquals(await shrunk(filePerNode(recordRun(seed)), `seed ${seed}`), null);
+  }
+});
