@@ -23,7 +23,7 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
     declare const node: raft.RaftNode<string, null, null, null>, held: Map<string, number>;
     declare function sendNextInvoice(options: { fence: number; signal: AbortSignal }): Promise<void>;
     ${code}`,
-  "docs/guides/replay.md": (code) =>
+  "docs/guides/fuzz.md": (code) =>
     code.startsWith("import")
       ? code.replace(`import { Raft } from "./raft.ts";`, OWN_RAFT)
       : `import { fuzzRaft } from "@raftfold/raftfold/sim"; ${OWN_RAFT} ${code}`,

@@ -23,6 +23,8 @@ import "../host/example_processes_test.ts";
 import "../host/example_replay_test.ts";
 import "../host/example_test.ts";
 import "../host/fold_persists_test.ts";
+import "../host/log_guide_test.ts";
+import "../host/log_to_test_test.ts";
 import "../host/pure_host_test.ts";
 import "../installing/jsr_test.ts";
 import "../mutation/mutate_test.ts";
