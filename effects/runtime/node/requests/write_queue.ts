@@ -1,7 +1,8 @@
-// Proposals that have not been submitted yet: admission limits, merging and order.
+// Proposals that are not submitted: admission limits, merging and order. Those that wait for another attempt come first.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../../core/entry.ts";
+import { lacksSpace } from "../../../../core/writes/waiting.ts";
 import { type Clock, turnTime } from "../../clock/clock.ts";
 import { reasonOf } from "../../problem.ts";
 import { isInstance } from "../../realm.ts";
@@ -17,6 +18,7 @@ import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft
 import { type Requests, Waiter, type Waiting } from "./requests.ts";
 import type { Codec, CommandMerging, StateMachine } from "../contract/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
+import { WaitingProposals } from "./waiting_proposals.ts";
 
 /** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
@@ -36,13 +38,13 @@ interface WriteQueueParts<Command, Reply> extends NodeContext {
 }
 
 export class WriteQueue<Command, Reply> {
+  readonly waiting = new WaitingProposals<PendingProposal<Reply>>();
   readonly #parts: WriteQueueParts<Command, Reply>;
   readonly #clock: Pick<Clock, "now">;
   readonly #merger: Merger<Command, Reply> | null;
+  /** The proposals that were never submitted, and their size. */
   #entries: PendingProposal<Reply>[] = [];
   #bytes = 0;
-  /** The part of `#bytes` that waits for disk space. */
-  #deferredBytes = 0;
   #lastOrder = 0;
   #pendingCount = 0;
   #isClosed = false;
@@ -64,23 +66,14 @@ export class WriteQueue<Command, Reply> {
     return this.#pendingCount;
   }
 
+  /** Whether no proposal may be part of the next batch. */
   get isEmpty(): boolean {
-    return this.#entries.length === 0 && (this.#merger?.isEmpty ?? true);
+    return !this.hasNew && !this.waiting.hasReady;
   }
 
-  /** The queued proposals that wait for disk space. */
-  get deferred(): readonly PendingProposal<Reply>[] {
-    return this.#entries.filter(isDeferred);
-  }
-
-  /** Whether a queued proposal waits for disk space. */
-  get hasDeferred(): boolean {
-    return this.#deferredBytes > 0;
-  }
-
-  /** Whether every queued proposal waits for disk space. */
-  get hasOnlyDeferred(): boolean {
-    return this.#entries.every(isDeferred) && (this.#merger?.isEmpty ?? true);
+  /** Whether a proposal was never submitted. */
+  get hasNew(): boolean {
+    return this.#entries.length > 0 || !(this.#merger?.isEmpty ?? true);
   }
 
   /** Encodes a command, checking that it decodes again and fits the size limit. */
@@ -171,33 +164,23 @@ export class WriteQueue<Command, Reply> {
   /** Dequeues up to `maxBytes` of proposals, but at least one, for submission in `term`. */
   take(term: number, maxBytes = Infinity): readonly PendingProposal<Reply>[] {
     this.#merger?.seal();
-    const waiting = this.#entries.filter(({ waiter }) => waiter.waits);
+    const queued = this.waiting.all.length === 0
+      ? this.#entries
+      : [...this.waiting.all.map(({ pending }) => pending), ...this.#entries];
+    const taken = queued.filter(({ waiter }) => waiter.waits);
     let bytes = 0;
-    const end = waiting.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > maxBytes && i > 0);
-    this.#replace(end < 0 ? [] : waiting.splice(end));
-    for (const pending of waiting) pending.term = term;
-    return waiting;
-  }
-
-  /** Returns proposals to the front of the queue. */
-  putBack(proposals: readonly PendingProposal<Reply>[]): void {
-    this.#replace([...proposals, ...this.#entries]);
-  }
-
-  /** Returns proposals to the front of the queue, because the leader's log has no room for them yet. */
-  defer(proposals: readonly PendingProposal<Reply>[]): void {
-    const now = this.#clock.now();
-    for (const pending of proposals) {
-      pending.term = 0;
-      pending.deferredAt ??= now;
-    }
-    this.putBack(proposals);
+    const end = taken.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > maxBytes && i > 0);
+    const firstKept = end < 0 ? Infinity : taken.splice(end)[0].order;
+    if (queued !== this.#entries) this.waiting.remove(({ pending }) => pending.order < firstKept);
+    this.#replace(end < 0 ? [] : this.#entries.filter(({ order, waiter }) => order >= firstKept && waiter.waits));
+    for (const pending of taken) pending.term = term;
+    return taken;
   }
 
   /** Rejects the proposals that wait for disk space. */
-  rejectDeferred(): void {
+  giveWay(): void {
     const error = this.#parts.requests.rejected("DiskFull", LOG_IS_FULL);
-    for (const { waiter } of this.deferred) waiter.reject(error);
+    for (const { pending } of this.waiting.remove(lacksSpace)) pending.waiter.reject(error);
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
@@ -205,11 +188,10 @@ export class WriteQueue<Command, Reply> {
   expire(now: number, reason: WhyRejected): void {
     const { rejected } = this.#parts.requests;
     this.#merger?.seal();
-    for (const pending of this.#entries) {
-      if (pending.waiter.deadline <= now) {
-        pending.waiter.reject(isDeferred(pending) ? rejected("DiskFull", LOG_IS_FULL) : rejected(reason));
-      }
+    for (const wait of this.waiting.remove(({ deadline }) => deadline <= now)) {
+      wait.pending.waiter.reject(lacksSpace(wait) ? rejected("DiskFull", LOG_IS_FULL) : rejected(reason));
     }
+    for (const { waiter } of this.#entries) if (waiter.deadline <= now) waiter.reject(rejected(reason));
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
@@ -221,8 +203,9 @@ export class WriteQueue<Command, Reply> {
   /** Returns the rejection if the voters have no room for `command`. */
   #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
     const { disk, machine, requests } = this.#parts;
-    // Deferred proposals give way to a command that fits, so they do not count against it.
-    const fits = (use: DiskUse): boolean => disk.fits(use, bytes, this.#bytes - this.#deferredBytes);
+    // Proposals that lack space give way to a command that fits, so they do not count against it.
+    const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
+    const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);
     if (fits("data") || fits(diskUseIn(machine, command))) return null;
     const rejection = requests.rejected("DiskFull", disk.whyFull());
     requests.writeFailed(rejection);
@@ -240,7 +223,7 @@ export class WriteQueue<Command, Reply> {
   /** Counts a new proposal, or rejects it and returns false. */
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
     const { engine, requests: { rejected } } = this.#parts;
-    if (this.hasDeferred && this.#exceedsLimits(bytes)) this.rejectDeferred();
+    if (this.waiting.bytesLackingSpace > 0 && this.#exceedsLimits(bytes)) this.giveWay();
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
     else if (this.#exceedsLimits(bytes)) waiter.reject(rejected("Overloaded"));
     if (!waiter.waits) return false;
@@ -253,7 +236,7 @@ export class WriteQueue<Command, Reply> {
   /** Whether one more proposal of this size would overload the node. */
   #exceedsLimits(bytes: number): boolean {
     const { maxQueuedBytes, maxWaiting } = this.#parts.settings;
-    return this.#pendingCount >= maxWaiting || this.#bytes + bytes > maxQueuedBytes;
+    return this.#pendingCount >= maxWaiting || this.#bytes + this.waiting.bytes + bytes > maxQueuedBytes;
   }
 
   #envelope(
@@ -275,22 +258,13 @@ export class WriteQueue<Command, Reply> {
 
   #replace(entries: PendingProposal<Reply>[]): void {
     this.#entries = entries;
-    this.#bytes = sizeOf(entries);
-    this.#deferredBytes = sizeOf(this.deferred);
+    this.#bytes = entries.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
   }
 }
 
 /** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
 export const LOG_IS_FULL =
   "The leader's log has no room for the request. Free some space on its volume, or enlarge it.";
-
-function sizeOf<Reply>(proposals: readonly PendingProposal<Reply>[]): number {
-  return proposals.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
-}
-
-function isDeferred<Reply>({ deferredAt }: PendingProposal<Reply>): boolean {
-  return deferredAt !== undefined;
-}
 
 /** Validates an idempotency key. Distinct malformed keys could otherwise encode to the same bytes. */
 function checkedKey(key: string): string {
@@ -312,8 +286,8 @@ export interface PendingProposal<Reply> {
   readonly trace: ProposalTrace | undefined;
   /** The term in which the proposal was submitted, or 0 while it is queued and can still be rejected safely. */
   term: number;
-  /** When the proposal was first queued again for lack of disk space. */
-  deferredAt?: number;
+  /** When the proposal first waited for disk space. */
+  lacksSpaceSince?: number;
 }
 
 // ---- Merging ----

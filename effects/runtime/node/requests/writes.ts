@@ -8,9 +8,9 @@
 // 3. **Get the result** (`applied`). The leader does not send results. Every node applies every entry, so the node that
 //    holds the client's request takes the result from its own state machine (`AppendedProposals`).
 //
-// A proposal that was provably not appended, or was overwritten, is retried in order. It is `Rejected` instead if the
-// reason is permanent or a later proposal has overtaken it. A proposal that may still take effect fails with `Timeout`
-// or `Unknown`.
+// A proposal that was provably not appended, or was overwritten, waits for another attempt (`#refused`), and
+// `core/writes/waiting.ts` decides when it gets one. It is `Rejected` instead if the reason is permanent or a later proposal has
+// overtaken it. A proposal that may still take effect fails with `Timeout` or `Unknown`.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -24,7 +24,7 @@ import {
   type Proposal,
   proposal,
 } from "../../../../core/entry.ts";
-import { repeatsForSpace } from "../../../../core/disk/writes.ts";
+import { decideWaits } from "../../../../core/writes/waiting.ts";
 import { equalBytes } from "../../bytes.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
 import { entryTagger } from "../../session/envelope.ts";
@@ -73,7 +73,7 @@ function originalBatches<Reply>(proposals: Batch<Reply>): readonly Batch<Reply>[
   const batches: PendingProposal<Reply>[][] = [];
   for (const pending of proposals) {
     const last = batches.at(-1);
-    if (last !== undefined && last[0].deferredAt === pending.deferredAt) last.push(pending);
+    if (last !== undefined && last[0].lacksSpaceSince === pending.lacksSpaceSince) last.push(pending);
     else batches.push([pending]);
   }
   return batches;
@@ -89,10 +89,6 @@ export class Writes<Command, Reply> {
 
   /** Followers' batches that wait to join this leader's next one. */
   readonly #received: Submission[] = [];
-  /** Proposals rejected for a transient reason, to be retried on the next tick. */
-  #retrying: PendingProposal<Reply>[] = [];
-  /** Whether the leader has refused a forwarded batch for lack of disk space since the last tick. */
-  #wasJustRefused = false;
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
@@ -105,7 +101,7 @@ export class Writes<Command, Reply> {
     this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
     this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
-      this.#scheduleRetry(replaced, "Replaced");
+      this.#refused(replaced, "Replaced");
       this.requeueRetries();
     });
   }
@@ -126,7 +122,7 @@ export class Writes<Command, Reply> {
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, persistence, queue } = this.#parts;
+    const { engine: { node }, persistence } = this.#parts;
     if (!this.hasQueued) return;
     if (node.role === "leader" && this.#window.isClosed()) return;
     const submissions = this.#received.splice(0);
@@ -136,7 +132,7 @@ export class Writes<Command, Reply> {
       // Only one batch is in flight, so that batches cannot be reordered.
       if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable(leader));
     } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
-      own = queue.take(node.term);
+      own = this.#take(leader);
     }
     this.#appendTogether(submissions, own, node.term);
   }
@@ -169,12 +165,9 @@ export class Writes<Command, Reply> {
     this.#appended.snapshotRestored(last);
   }
 
-  /** Moves proposals that await a retry to the front of the queue. */
+  /** Call when there is news of a leader, to retry the proposals that wait for one. */
   requeueRetries(): void {
-    if (this.#retrying.length === 0) return;
-    this.#parts.queue.putBack(this.#retrying);
-    this.#retrying = [];
-    this.#parts.engine.wake();
+    if (this.#parts.queue.waiting.resume("leader")) this.#parts.engine.wake();
   }
 
   /**
@@ -191,8 +184,8 @@ export class Writes<Command, Reply> {
     this.requeueRetries();
     const { engine, queue } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
-    this.#wasJustRefused = false;
-    if (queue.hasDeferred) engine.wake(); // No event announces that the space has come back.
+    queue.waiting.resume("space");
+    if (queue.waiting.bytesLackingSpace > 0) engine.wake(); // No event announces that the space has come back.
     if (!queue.isEmpty) {
       const lead = leaderOf(engine.node);
       // Report `NoLeader` only if the proposals were not simply queued behind another batch.
@@ -233,13 +226,24 @@ export class Writes<Command, Reply> {
       cluster.heardAt(node.lead.value) > time + settings.electionMs;
   }
 
-  /**
-   * To keep each client's writes in order, the queue waits for pending retries. It also waits for proposals of earlier
-   * terms, which may turn out to need a retry.
-   */
+  /** To keep each client's writes in order, the queue waits for proposals of earlier terms, which may need a retry. */
   #maySubmitQueue(term: number): boolean {
-    return !this.#parts.queue.isEmpty && this.#retrying.length === 0 && !this.#appended.hasUnresolvedBefore(term) &&
+    return !this.#parts.queue.isEmpty && !this.#appended.hasUnresolvedBefore(term) &&
       !this.#forwarded.hasUnresolvedBefore(term);
+  }
+
+  /** Takes the next batch for `leader`. It is empty while waiting proposals hold up the queue. */
+  #take(leader: NodeId, maxBytes?: number): Batch<Reply> {
+    const { clock, disk, engine: { node }, queue } = this.#parts;
+    const waits = queue.waiting.all;
+    const outcome = waits.length === 0 ? "submit" : decideWaits(waits, {
+      now: clock.now(),
+      isLeader: leader === node.id,
+      hasNewWrites: queue.hasNew,
+      leaderHasRoom: disk.peerHasRoom(leader, waits.map(({ pending }) => pending.proposal)),
+    });
+    if (outcome === "giveWay") queue.giveWay();
+    return outcome === "wait" ? [] : queue.take(node.term, maxBytes);
   }
 
   #appendTogether(submissions: readonly Submission[], own: Batch<Reply>, currentTerm: number): void {
@@ -264,12 +268,12 @@ export class Writes<Command, Reply> {
    * in flight, so a batch that waited would hold up later writes that fit.
    */
   #appendWhatFits(received: readonly Submission[], own: Batch<Reply>): void {
-    const { disk, queue } = this.#parts;
+    const { disk } = this.#parts;
     const batches = originalBatches(own);
     const submissions = [...received, ...batches.map((batch) => this.#submissionOf(batch))];
     const outcomes = disk.rationLog(submissions.map(({ entries }) => entries))
       .map((outcome, i) => outcome === "wait" && i < received.length ? "reject" : outcome);
-    queue.defer(batches.filter((_, i) => outcomes[received.length + i] === "wait").flat());
+    this.#refused(batches.filter((_, i) => outcomes[received.length + i] === "wait").flat(), "DiskFull", true);
     for (const { report } of submissions.filter((_, i) => outcomes[i] === "reject")) report(E.left("DiskFull"));
     const fitting = submissions.filter((_, i) => outcomes[i] === "append");
     if (fitting.length > 0) this.#append(fitting);
@@ -297,12 +301,8 @@ export class Writes<Command, Reply> {
 
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
   #takeForwardable(leader: NodeId): Batch<Reply> {
-    const { engine, queue, requests: { rejected } } = this.#parts;
-    if (queue.hasDeferred) {
-      if (!this.#mayKeepDeferred()) queue.rejectDeferred();
-      else if (!this.#isRepeatDue(leader)) return [];
-    }
-    const taken = queue.take(engine.node.term, MAX_FORWARDED_BYTES);
+    const { rejected } = this.#parts.requests;
+    const taken = this.#take(leader, MAX_FORWARDED_BYTES);
     for (const { proposal, waiter } of taken) if (isConfChange(proposal)) waiter.reject(rejected("SteppedDown"));
     return taken.filter(({ proposal }) => !isConfChange(proposal));
   }
@@ -320,35 +320,9 @@ export class Writes<Command, Reply> {
     const result = await send();
     if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
-    if (this.#shouldDefer(batch, result.value)) {
-      this.#wasJustRefused = true;
-      this.#parts.queue.defer(batch);
-      if (this.#forwarded.size === 0) this.#appended.forgetRecent();
-    } else {
-      this.#settle(batch, result);
-    }
+    // The leader does not say whether its space will come back. Within its term, no later batch can have overtaken this one.
+    this.#settle(batch, result, batch[0].term === engine.node.term);
     engine.wake();
-  }
-
-  /** Whether to forward a batch again, because the leader may lack disk space only for a moment. */
-  #shouldDefer(batch: Batch<Reply>, result: AppendResult): boolean {
-    // Within its term, no later batch can have overtaken this one.
-    return E.isLeft(result) && result.left === "DiskFull" && !this.#closed &&
-      batch[0].term === this.#parts.engine.node.term;
-  }
-
-  /** Only the leader knows whether a later write fits, so a follower's deferred writes give way to any write. */
-  #mayKeepDeferred(): boolean {
-    const { clock, queue } = this.#parts;
-    const now = clock.now();
-    return queue.hasOnlyDeferred &&
-      queue.deferred.every(({ deferredAt = now, waiter }) => repeatsForSpace(now - deferredAt, waiter.deadline - now));
-  }
-
-  /** A batch in flight holds up later writes, so deferred writes are repeated only if they are likely to fit. */
-  #isRepeatDue(leader: NodeId): boolean {
-    const { disk, queue } = this.#parts;
-    return !this.#wasJustRefused && disk.peerHasRoom(leader, queue.deferred.map(({ proposal }) => proposal));
   }
 
   #resend(isLost: (forward: Forward) => boolean): void {
@@ -369,13 +343,13 @@ export class Writes<Command, Reply> {
   }
 
   /** Handles the leader's response to a batch, or the lack of one. */
-  #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
+  #settle(batch: Batch<Reply>, result: Option<AppendResult>, mayAwaitSpace = false): void {
     if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
     if (O.isNone(result)) {
       const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
       for (const { waiter } of batch) waiter.reject(error);
     } else if (E.isLeft(result.value)) {
-      this.#scheduleRetry(batch, result.value.left);
+      this.#refused(batch, result.value.left, mayAwaitSpace);
     } else {
       const { index, term } = result.value.right;
       for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);
@@ -389,23 +363,24 @@ export class Writes<Command, Reply> {
     else if (term === last.term && order > last.order) last.order = order;
   }
 
-  /** Schedules a retry if the rejection is transient and no later proposal has overtaken the batch. */
-  #scheduleRetry(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
-    const isRetryable = RETRYABLE.has(reason) && !this.#closed;
-    // Later entries of the same term were overwritten too, so they have not overtaken anything.
-    const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
-    const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
-    const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
-    const { rejected } = this.#parts.requests;
-    const message = reason === "DiskFull" ? LOG_IS_FULL : undefined;
-    for (const pending of batch) {
-      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(rejected(reason, message));
-      else if (pending.waiter.waits) {
-        pending.term = 0;
-        this.#retrying.push(pending);
-      }
+  /** Lets a batch that is provably not in the log wait for another attempt, or rejects it. */
+  #refused(batch: Batch<Reply>, why: WhyRejected, mayAwaitSpace = false): void {
+    const { clock, queue, requests: { rejected } } = this.#parts;
+    const reason = why === "DiskFull" && mayAwaitSpace ? "space" : RETRYABLE.has(why) ? "leader" : null;
+    const overtakenBelow = reason === "leader" ? this.#latestInFlight(batch, why) : 0;
+    const message = why === "DiskFull" ? LOG_IS_FULL : undefined;
+    for (const { order, waiter } of batch) {
+      if (reason === null || this.#closed || order < overtakenBelow) waiter.reject(rejected(why, message));
     }
-    this.#retrying.sort((a, b) => a.order - b.order);
+    if (reason !== null) queue.waiting.add(batch.filter(({ waiter }) => waiter.waits), reason, clock.now());
+  }
+
+  /** The order of the latest proposal that may take effect although `batch` was refused. */
+  #latestInFlight(batch: Batch<Reply>, why: WhyRejected): number {
+    // Later entries of the same term were overwritten too, so they have not overtaken anything.
+    const since = (batch[0]?.term ?? 0) + (why === "Replaced" ? 1 : 0);
+    const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
+    return Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
   }
 }
 
