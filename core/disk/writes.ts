@@ -2,18 +2,23 @@
 // write, so they allocate nothing.
 import { payloadSize, type Proposal } from "../entry.ts";
 import type { DiskVerdict } from "./assess.ts";
+import { roomToRewrite } from "./flush.ts";
 import { AMPLIFICATION, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
 
 /**
  * What a command needs from a disk, in rising order. Each kind is accepted further into the reserve than the next.
  *
  * - `nothing`: it only deletes, and is never rejected.
+ * - `keys`: it only deletes, but its list of keys is long, and a durable store needs room for that list.
  * - `log`: only its log entry takes space, or the state machine enforces a limit that the command carries.
  * - `metadata`: it adds a small multiple of its own size at most.
  * - `data`: any other command.
  */
-export const DISK_USES = ["nothing", "log", "metadata", "data"] as const;
+export const DISK_USES = ["nothing", "keys", "log", "metadata", "data"] as const;
 export type DiskUse = (typeof DISK_USES)[number];
+
+/** A delete whose keys take more than this needs `keys` from a disk. */
+export const MAX_SMALL_DELETE_BYTES = 64 << 10;
 
 /** What each byte of a short command that adds metadata can take: a TTL needs several rows. */
 const METADATA_AMPLIFICATION = 16;
@@ -40,12 +45,18 @@ const MAX_SAMPLE_AGE_MS = 5_000;
 /** Whether the disks have room for a command of `bytes`. `writtenBytes` includes the commands that are queued. */
 export function commandFits({ full, limit }: DiskVerdict, use: DiskUse, bytes: number, writtenBytes: number): boolean {
   if (use === "nothing" || limit === undefined) return true;
+  if (use === "keys") return deleteFits(limit.disk, 0, 0, bytes);
   // A burst of writes could use up a reserve between two samples.
   if (use === "data") return full.length === 0 && writtenBytes + bytes <= limit.burstLimit;
   const burst = writtenBytes - limit.writtenBytes + bytes;
   if (use === "metadata") return METADATA_AMPLIFICATION * burst <= usableRoom(limit.disk);
   // Counting the command twice leaves room for small deletes beside large commands that will be rolled back.
   return burst + bytes <= Math.max(limit.disk.freeBytes * LOG_SHARE, MIN_LOG_BYTES);
+}
+
+/** Whether a disk can take a delete of `bytes` into its log, which has `headroom` preallocated, and then flush it. */
+export function deleteFits(disk: Volume | undefined, headroom: number, borrowedBytes: number, bytes: number): boolean {
+  return Math.max(0, bytes - headroom) + roomToRewrite(bytes) <= (disk?.freeBytes ?? Infinity) + borrowedBytes;
 }
 
 /** When an idle node next measures a volume that it has measured at `now`. */

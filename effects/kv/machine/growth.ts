@@ -4,9 +4,9 @@
 // call carries an allowance, which every replica enforces (`growth_meter.ts`).
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { DISK_USES, type DiskUse } from "../../../core/disk/writes.ts";
+import { DISK_USES, type DiskUse, MAX_SMALL_DELETE_BYTES } from "../../../core/disk/writes.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";
-import { type Call, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
+import { type Call, DEFAULT_CALL_LIMITS, type DiskAllowance } from "../engine/call.ts";
 import { addsData } from "../engine/command_table.ts";
 import { CommandError } from "../engine/errors.ts";
 import { isWord } from "../engine/words.ts";
@@ -14,6 +14,9 @@ import type { KvCommand, TransactionStep } from "./command.ts";
 
 /** The calls that put popped elements back, which a full disk must not reject. Only the proposing node knows them. */
 export const RESTORING_CALLS: WeakSet<Call["requests"]> = new WeakSet();
+
+/** The allowances whose calls must not share a log entry. Only the proposing node knows them. */
+export const UNSHARED_ALLOWANCES: WeakSet<DiskAllowance> = new WeakSet();
 
 /** Whether `command` is rejected as soon as a disk is at its reserve. As in Redis, expiry and renames are not. */
 export function mayGrow(command: KvCommand | TransactionStep): boolean {
@@ -23,6 +26,7 @@ export function mayGrow(command: KvCommand | TransactionStep): boolean {
 export function diskUseOf(command: KvCommand | TransactionStep): DiskUse {
   switch (command.type) {
     case "Delete":
+      return command.keys.reduce((sum, { length }) => sum + length, 0) > MAX_SMALL_DELETE_BYTES ? "keys" : "nothing";
     case "Take":
     case "Clear":
     case "Get":

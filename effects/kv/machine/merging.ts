@@ -6,6 +6,7 @@ import { type Call, sizeOfCall } from "../engine/call.ts";
 import { fromLatin1, isWord } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import type { KvCommand, KvReply } from "./command.ts";
+import { UNSHARED_ALLOWANCES } from "./growth.ts";
 
 const WRITTEN: KvReply = { type: "Written", written: true, old: O.none };
 const BULK_COMMANDS = ["copy", "sort", "bitop", "zrangestore"]
@@ -16,7 +17,7 @@ const SET = fromLatin1("set");
 export const kvMerging: CommandMerging<KvCommand, KvReply> = {
   sizeOf(command) {
     if (command.type === "Run") {
-      return command.calls.some(isBulk) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+      return command.calls.some(needsOwnEntry) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
     }
     let size = 0;
     for (const { key, value } of pairsOf(command)) {
@@ -63,8 +64,12 @@ function pairsOf(command: KvCommand): readonly Pair[] {
   return command.type === "Set" && command.condition === "always" && !command.returnOld ? [command] : [];
 }
 
-/** The calls of one entry share a memory limit, so a command that copies whole collections gets its own entry. */
-function isBulk({ requests: [request] }: Call): boolean {
+/**
+ * The calls of one entry share a memory limit, and the room to flush their rows. A call that copies whole collections, or
+ * that may need all of that room, gets its own entry.
+ */
+function needsOwnEntry({ allowance, requests: [request] }: Call): boolean {
+  if (allowance !== undefined && UNSHARED_ALLOWANCES.has(allowance)) return true;
   const name = request?.[0];
   return isInstance(name, Uint8Array) && BULK_COMMANDS.some((bulk) => isWord(name, bulk));
 }

@@ -377,11 +377,13 @@ class OpenSqliteStore implements SqliteStore {
   }
 
   #obstacle(): Obstacle | null {
-    const { checkpointObstacle, commitObstacle, logBytes: walBytes } = this.#status;
+    const { checkpointObstacle, commitObstacle, logBytes: walBytes, neededBytes } = this.#status;
     // A reader that has let the WAL fill the volume is the cause of the lack of space.
     const isReading = checkpointObstacle === "connection" || checkpointObstacle === "snapshot";
     const cause = this.#isFlushBlocked && !isReading ? commitObstacle : checkpointObstacle;
-    return cause && { cause, blocksWrites: this.#isFlushBlocked, walPath: `${this.#reader.path}-wal`, walBytes };
+    const need = this.#isFlushBlocked && cause === "volume" && neededBytes > 0 && { neededBytes };
+    return cause &&
+      { cause, blocksWrites: this.#isFlushBlocked, walPath: `${this.#reader.path}-wal`, walBytes, ...need };
   }
 
   /**

@@ -151,5 +151,6 @@ export type AlertCode =
   | "DeadVoter"
   | "DirectoryDeleted"
   | "DiskFull"
+  | "NoRoomToApply"
   | "SlowLeader"
   | "UnreadableState";

@@ -52,6 +52,7 @@ const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   renewCertificates,
   runCompatibleRelease,
   closeOutsideConnections,
+  makeRoomToApply,
   freeSpace,
   restartFailedNodes,
   freeSpaceBeforeStart,
@@ -155,8 +156,17 @@ function closeOutsideConnections({ findings }: Trouble): Steps {
   );
 }
 
+function makeRoomToApply({ findings }: Trouble): Steps {
+  return step(
+    alerted(findings, "NoRoomToApply"),
+    (nodes) =>
+      `Enlarge the volume of ${nodes}, or move other files off it. The node then continues by itself. Until then, ` +
+      "deleting keys frees no space there.",
+  );
+}
+
 function freeSpace({ findings, stopped }: Trouble): Steps {
-  const full = without(having(findings, isFullDisk), stopped);
+  const full = without(having(findings, isFullDisk), stopped, alerted(findings, "NoRoomToApply"));
   return step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`);
 }
 

@@ -1,6 +1,8 @@
 // Both sides of every limit on commands, entries and snapshots.
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { needsOwnEntry, NO_ROOM_HISTORY, requestLimits, withMeasurement } from "../../../core/disk/allowance.ts";
+import { roomToFlush, roomToRewrite } from "../../../core/disk/flush.ts";
 import { atQuota, walFillsVolume, withReserve } from "../../../core/disk/reserve.ts";
 import {
   compactionForRoom,
@@ -14,6 +16,7 @@ import {
 } from "../../../core/disk/snapshots.ts";
 import {
   commandFits,
+  deleteFits,
   DISK_USES,
   type DiskUse,
   logFits,
@@ -31,6 +34,12 @@ const MIB = 2 ** 20;
 
 /** Whether a command fits behind 10 queued bytes. */
 const fits = (free: Member, use: DiskUse, bytes: number) => commandFits(assess(observe([free])), use, bytes, 1_010);
+
+/** The limits of a request at time `now`, on a disk that had `earlier` bytes free at time 0. */
+function limits(free: number, earlier = free, now = 0) {
+  const history = withMeasurement(NO_ROOM_HISTORY, volume(earlier), 0);
+  return requestLimits(volume(free), withMeasurement(history, volume(free), now), now);
+}
 
 const discards = (changes: object, third: Member = {}) =>
   discardsState(
@@ -54,6 +63,23 @@ const LIMITS: Readonly<Record<string, readonly [max: number, holds: (n: number) 
   "metadata counts sixteen times": [40, (n) => fits(1_200, "metadata", n)],
   "a log entry counts twice against half of the free space": [99_995, (n) => fits(400_000, "log", n)],
   "the log always has 64 KiB": [32_763, (n) => fits(0, "log", n)],
+  "a large delete needs room for its entry and its flush": [100_000, (n) => fits(431_072, "keys", n)],
+  "its entry may use the headroom": [150_000, (n) => deleteFits(volume(431_072), MIB, 0, n)],
+  "it may count on borrowed space": [100_000, (n) => deleteFits(volume(0), 0, 431_072, n)],
+  "a flush needs room for its copy and its largest row": [
+    2_000,
+    (n) => roomToFlush({ copyBytes: 8_000, stepBytes: n, growthBytes: 0 }) <= 141_072,
+  ],
+  "or for its growth": [2_000, (n) => roomToFlush({ copyBytes: 8_000, stepBytes: 0, growthBytes: n }) <= 141_072],
+  "or for the slack of its copy": [
+    8_000,
+    (n) => roomToFlush({ copyBytes: n, stepBytes: 0, growthBytes: 0 }) <= 140_072,
+  ],
+  "a request may always rewrite 32 KiB": [32_768, (n) => n <= limits(0).writeBytes],
+  "it keeps 256 KiB for five seconds": [4_999, (n) => limits(0, MIB, n).writeBytes === 262_144],
+  "scripts keep their small growth as long": [4_999, (n) => limits(0, 201, n).smallGrowthBytes > 0],
+  "they get none below an eighth of the reserve": [200, (n) => limits(n).smallGrowthBytes === 0],
+  "requests share an entry while one may rewrite the whole state": [32_768, (n) => !needsOwnEntry(limits(0), n)],
   "entries leave 4 KiB of the log": [1_904, (n) => logFits(volume(5_000), 1_000, n)],
   "a follower repeats a write for half of its timeout": [2_499, (n) => repeatsForSpace(n, 5_000 - n)],
   "and for at most ten seconds": [9_999, (n) => repeatsForSpace(n, Infinity)],
@@ -96,7 +122,16 @@ describe("The limits of a disk", () => {
     assertEquals([reserve(410, 0), reserve(390, 0), reserve(9_000, 1_884), reserve(9_000, 1_892)], [40, 39, 511, 512]);
   });
 
-  it("a full disk takes deletes of any size, and the entries that cannot commit without it", () => {
+  it("a request may rewrite no more than the store can flush", () => {
+    for (let freeBytes = 200_000; freeBytes < 1_024 * MIB; freeBytes = Math.ceil(1.1 * freeBytes)) {
+      const disk = withReserve({ freeBytes, totalBytes: 2 * freeBytes }, 0);
+      assertLessOrEqual(roomToRewrite(requestLimits(disk, NO_ROOM_HISTORY, 0).writeBytes), freeBytes);
+    }
+    const disk = withReserve({ freeBytes: 6 * MIB, totalBytes: 40 * MIB }, 0);
+    assertEquals(requestLimits(disk, NO_ROOM_HISTORY, 0).writeBytes, 2.5 * MIB);
+  });
+
+  it("a full disk takes commands that need nothing, and the entries that cannot commit without it", () => {
     assertEquals(DISK_USES.filter((use) => fits(0, use, MIB)), ["nothing"]);
     assertEquals(takesEntries(volume(0), 1, false), "ifNeeded");
   });

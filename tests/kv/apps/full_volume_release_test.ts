@@ -1,4 +1,5 @@
 // Whatever RaftKV has accepted on a real volume, it can still read and clean up.
+import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
 import type { Redis } from "ioredis";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
@@ -7,7 +8,7 @@ import type { ProcessCluster } from "../../../effects/testing/processes/cluster.
 import { left, right, some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { randomWrites } from "../machine/random_writes.ts";
-import { runOnSmallVolume, volumeTest as test, withSmallVolumes } from "./small_volumes.ts";
+import { runOnSmallVolume, type SmallVolumes, volumeTest as test, withSmallVolumes } from "./small_volumes.ts";
 import { waitFor } from "../../support/wait.ts";
 
 const [VOLUME_MIB, KEYS] = [48, 30_000];
@@ -113,6 +114,42 @@ for (let seed = 1; seed <= times(4, 1); seed++) {
       await wait(2_500, systemClock); // Closed ioredis clients leave timers behind.
     }, OUTLASTS_REPLICA_CHECK));
 }
+
+/** Lets another file take all but `kib` of the volume. The node first gives up its old log, which would return space. */
+async function leaveFree(redis: Redis, shell: SmallVolumes["shell"], kib: number): Promise<void> {
+  await redis.call("raft", "snapshot");
+  for (const free of [3_500, kib, kib]) {
+    const size = `$(($(stat -c %s other) / 1024 + $(df --output=avail . | tail -1) - ${free}))K`;
+    await shell(1, `touch other && size=${size} && fallocate -l $size other && truncate -s $size other`);
+    await send(redis, [["set", "probe", "1"]]);
+    await wait(3_000, systemClock);
+  }
+}
+
+test("requests that each rewrite as much as they may are all applied, although they arrive together", () =>
+  withSmallVolumes(1, 40, async ({ cluster, shell }) => {
+    const client = await connect(cluster, 1);
+    const { redis } = client;
+    const keys = many(6, (i) => `events:${i}`);
+    for (const key of keys) {
+      for (let from = 0; from < 12_000; from += 500) {
+        await redis.zadd(key, ...many(500, (i) => [from + i, randomBytes(60).toString("base64")]).flat());
+      }
+    }
+    await leaveFree(redis, shell, 5_000);
+    // Each trim rewrites every page of the set's index by member.
+    const trimmed = await Promise.all(keys.map((key) => redis.zremrangebyscore(key, 0, 1_999)));
+    assertEquals(trimmed, keys.map(() => 2_000));
+    assertGreater(Number(await redis.call("raft", "snapshot")), 0);
+    assertEquals([await redis.zcard(keys[0]), await redis.del(...keys)], [10_000, keys.length]);
+    await client[Symbol.asyncDispose]();
+    await wait(2_500, systemClock);
+  }, OUTLASTS_REPLICA_CHECK));
+
+test("a store that has no room for a flush says how much it needs, and continues with that much", async () => {
+  const program = new URL("../store/needed_space_program.ts", import.meta.url);
+  assertEquals(await runOnSmallVolume(16, program), "needs 3 MiB\nflushed\n");
+});
 
 test("whatever the WAL has taken on a full volume can be checkpointed", async () => {
   const program = new URL("../store/full_volume_program.ts", import.meta.url);

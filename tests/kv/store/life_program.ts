@@ -3,12 +3,17 @@
 //
 // A seed fixes the steps, but not the instant at which a kill arrives. Every check holds for any timing.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertGreaterOrEqual, assertMatch } from "@std/assert";
+import { NO_ROOM_HISTORY, requestLimits } from "../../../core/disk/allowance.ts";
+import { withReserve } from "../../../core/disk/reserve.ts";
+import { deleteFits } from "../../../core/disk/writes.ts";
+import { ROW_OVERHEAD } from "../../../effects/kv/machine/journal.ts";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
 import { volumeSpace } from "../../../effects/runtime/disk/volume.ts";
 import { spaceLimitOf } from "../../../effects/runtime/input/no_space.ts";
@@ -47,6 +52,53 @@ function within<A>(ms: number, work: Promise<A>): Promise<A | null> {
 function walBytes(): number {
   return fs.readdirSync(folder).filter((name) => name.endsWith("-wal"))
     .reduce((sum, name) => sum + (fs.statSync(`${folder}/${name}`, { throwIfNoEntry: false })?.size ?? 0), 0);
+}
+
+/** A request just below one of the limits of admission, and the rows that must exist before it. */
+interface LargestRequest {
+  readonly kind: string;
+  readonly stored: readonly Row[];
+  readonly request: readonly Row[];
+}
+
+type Pick = <A>(choices: readonly A[]) => A;
+
+function diskWith(freeBytes: number) {
+  return withReserve({ freeBytes, totalBytes: volumeSpace(volume)!.totalBytes }, 0);
+}
+
+function rowsOf(length: number, size: number, keyOf = (i: number) => `limit${String(i).padStart(5, "0")}`): Row[] {
+  return Array.from({ length }, (_, i) => [keyOf(i), size]);
+}
+
+const ROW_BYTES = ROW_OVERHEAD + "limit00000".length;
+
+/** Rewrites one huge row, or smaller ones that share their pages with others, so that the WAL needs twice their size. */
+function largestRewrite(freeBytes: number, pick: Pick): LargestRequest {
+  const { writeBytes } = requestLimits(diskWith(freeBytes), NO_ROOM_HISTORY, 0);
+  const size = pick([200, 2_104, 4_000, 8 * Math.floor((writeBytes - ROW_BYTES) / 8)]);
+  const length = Math.floor(writeBytes / (ROW_BYTES + size));
+  const stored = rowsOf(length === 1 ? 1 : 2 * length, size);
+  return { kind: "rewriting", stored, request: stored.filter((_, i) => i % 2 === 0) };
+}
+
+/** A new row counts at four times its size, but at most 8 KiB more. */
+function largestGrowth(freeBytes: number, pick: Pick): LargestRequest {
+  const { growthBytes, writeBytes } = requestLimits(diskWith(freeBytes), NO_ROOM_HISTORY, 0);
+  const size = pick([200, 2_104, 30_000]);
+  const bytes = ROW_BYTES + size;
+  const length = Math.floor(Math.min(growthBytes / (bytes + Math.min(3 * bytes, 8 << 10)), writeBytes / bytes));
+  return { kind: "growth", stored: [], request: rowsOf(length, size) };
+}
+
+/** Deletes every fourth of many long keys. The entry is in a log that was preallocated. */
+function largestDelete(freeBytes: number, pick: Pick): LargestRequest {
+  const keyBytes = pick([88, 176]);
+  let length = 0;
+  while (length * keyBytes < 1 << 17 && deleteFits(diskWith(freeBytes), Infinity, 0, (length + 1) * keyBytes)) length++;
+  const keyOf = (i: number) => createHash("sha512").update(`${i}`).digest("base64").repeat(keyBytes / 88);
+  const stored = rowsOf(4 * length, 8, keyOf);
+  return { kind: "deleting", stored, request: stored.filter((_, i) => i % 4 === 0).map(([key]) => [key, null]) };
 }
 
 class StoreProcess {
@@ -120,6 +172,8 @@ class Life {
     }
     await this.#recover();
     await this.#readForLong();
+    await this.#recover();
+    await this.#requestAtLimit();
     await this.#recover();
     await this.#stop();
     await this.#open();
@@ -220,7 +274,11 @@ class Life {
 
   #toggleFiller(): void {
     const leftBytes = this.#pick([0, 0, 1 << 16, 1 << 19]);
-    if (fs.existsSync(filler)) return fs.rmSync(filler);
+    if (fs.existsSync(filler)) fs.rmSync(filler);
+    else this.#fill(leftBytes);
+  }
+
+  #fill(leftBytes: number): void {
     count("full volumes");
     try {
       for (const block = new Uint8Array(1 << 18);;) fs.appendFileSync(filler, block);
@@ -228,6 +286,50 @@ class Life {
       if (spaceLimitOf(error) === null) throw error;
     }
     fs.truncateSync(filler, Math.max(0, fs.statSync(filler).size - leftBytes));
+  }
+
+  /**
+   * Sends the largest request that a node would accept with the space that is left. The full volume is no excuse here:
+   * the store must apply the request, and then serve reads and deletes.
+   */
+  async #requestAtLimit(): Promise<void> {
+    const freeBytes = this.#pick([300, 700, 1_200, 2_000]) << 10;
+    const { kind, request, stored } = this.#pick([largestRewrite, largestRewrite, largestGrowth, largestDelete])(
+      freeBytes,
+      (choices) => this.#pick(choices),
+    );
+    this.steps.push(`${kind} of ${request.length} rows with ${freeBytes} bytes free`);
+    // Small batches keep the WAL small, and a restart leaves the database without free pages that would add to the room.
+    for (let at = 0; at < stored.length; at += 2_000) await this.#writeThrough(stored.slice(at, at + 2_000));
+    await this.#restore();
+    await this.#stop();
+    await this.#open();
+    this.#fill(freeBytes);
+    if (this.#below(3) === 0) {
+      await this.#call({ type: "write", index: this.#batches.push(request), rows: request });
+      await this.#kill(this.#below(60));
+      await this.#open();
+      assert(fs.existsSync(filler), "the store does not start after an accepted request");
+    }
+    await this.#writeThrough(request);
+    await this.#expect({ type: "check" }, (reply) => this.#assertContents(reply, this.#batches.length));
+    const keys = [...new Set([...stored, ...request].map(([key]) => key))];
+    for (let at = 0; at < keys.length; at += 500) {
+      await this.#writeThrough(keys.slice(at, at + 500).map((key) => [key, null]));
+    }
+    count(`requests at the limit of ${kind}`);
+  }
+
+  async #writeThrough(rows: readonly Row[]): Promise<void> {
+    await this.#expect({ type: "write", index: this.#batches.push(rows), rows });
+    await this.#expect({ type: "sync" });
+  }
+
+  /** Like `#call`, but no obstacle excuses the store. */
+  async #expect(command: Command, check?: (reply: Reply) => void): Promise<void> {
+    this.#send(command, check);
+    assert(await within(STUCK_MS, this.#blocked!) !== null, `the store is stuck at an accepted ${command.type}`);
+    this.#blocked = null;
   }
 
   /** A reader lets the WAL grow large, and no write follows its end. Random steps seldom come to that. */
@@ -310,8 +412,8 @@ class Life {
     this.#stopped();
   }
 
-  async #kill(): Promise<void> {
-    const [type, delayMs] = [this.#pick(["sync", "sync", "close", "flush"] as const), this.#below(6)];
+  async #kill(minDelayMs = 0): Promise<void> {
+    const [type, delayMs] = [this.#pick(["sync", "sync", "close", "flush"] as const), minDelayMs + this.#below(6)];
     await this.#isReady();
     void this.#process.send({ type });
     await wait(delayMs, systemClock);

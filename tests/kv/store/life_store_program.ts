@@ -1,5 +1,6 @@
 // The process of `life_program.ts` that runs the store, so that it can be killed and shares no lock with the outside
 // connection. It answers each line of JSON on its input with one line.
+import { randomFillSync } from "node:crypto";
 import { createInterface } from "node:readline";
 import process from "node:process";
 import type { Bytes } from "../../../core/entry.ts";
@@ -10,7 +11,7 @@ import { orThrow, reasonOf } from "../../../effects/runtime/problem.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 
-/** A key and the size of its value, or null for a delete. The value repeats the index of its batch. */
+/** A key and the size of its value, or null for a delete. The value ends with the index of its batch. */
 export type Row = readonly [key: string, size: number | null];
 
 export type Command =
@@ -35,6 +36,13 @@ const clock: Clock = { ...systemClock, after: (ms, work) => systemClock.after(ms
 let store: SqliteStore;
 let snapshot: AsyncIterable<Bytes> = (async function* () {})();
 
+/** The rest of a value is random, because the store needs more room for what it cannot compress. */
+function valueOf(index: number, size: number): Bytes {
+  const value = randomFillSync(new Uint8Array(size));
+  value.set(bytes(`${index}`.padStart(8)), size - 8);
+  return value;
+}
+
 async function contentsOf(chunks: AsyncIterable<Bytes>): Promise<Reply> {
   const contents: Record<string, string> = {};
   const text = new TextDecoder();
@@ -54,7 +62,7 @@ async function run(command: Command): Promise<Reply | void> {
     case "write":
       for (const [key, size] of command.rows) {
         if (size === null) store.remove("default", bytes(key));
-        else store.put("default", bytes(key), bytes(`${command.index}`.padStart(8).repeat(size / 8)));
+        else store.put("default", bytes(key), valueOf(command.index, size));
       }
       store.get("default", bytes("missing")); // Opens the read transaction that a serving node has.
       return await store.commit(command.index, []);

@@ -7,7 +7,14 @@ import { runOnSmallVolume, volumeTest } from "../apps/small_volumes.ts";
 const SEEDS_PER_TEST = 8;
 
 /** Even the first seeds must meet these. */
-const HAZARDS = ["full volumes", "kills", "connections that outlasted the store", "blocked commands", "large WALs"];
+const HAZARDS = [
+  "full volumes",
+  "kills",
+  "connections that outlasted the store",
+  "blocked commands",
+  "large WALs",
+  "requests at the limit of rewriting",
+];
 
 for (let first = 1; first <= times(200, 8); first += SEEDS_PER_TEST) {
   const last = first + SEEDS_PER_TEST - 1;

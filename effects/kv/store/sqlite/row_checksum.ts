@@ -3,7 +3,7 @@
 // A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
-import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
+import { describeNeed, type ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { withAccessAdvice } from "../../../runtime/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
@@ -66,10 +66,10 @@ export function storeError(error: unknown, directory?: string): StateCorruption 
 }
 
 /** Says why a write has to wait. */
-export function describeObstacle(cause: ObstacleCause | null): string {
-  return cause === "connection"
-    ? "another program has locked the database"
-    : NO_SPACE[cause === "quota" ? cause : "volume"];
+export function describeObstacle(cause: ObstacleCause | null, neededBytes = 0): string {
+  if (cause === "connection") return "another program has locked the database";
+  const need = neededBytes > 0 ? `, and the database needs ${describeNeed(neededBytes)}` : "";
+  return NO_SPACE[cause === "quota" ? cause : "volume"] + need;
 }
 
 function highBits(table: number, keyCrc: number, length: number): number {

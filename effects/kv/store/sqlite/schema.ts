@@ -22,7 +22,10 @@ const MAJOR = 2;
 export const VERSION = `${MAJOR}.0`;
 
 /** The version while the database has pending rows (`pending_rows.ts`), which older releases would overlook. */
-export const PENDING_VERSION = "3.0";
+export const PENDING_VERSION = "4.0";
+
+/** The same in releases up to 0.10.0, which stored the rows as one uncompressed value. */
+export const UNCOMPRESSED_VERSION = "3.0";
 
 /** How long a connection waits for another connection's lock. */
 export const BUSY_TIMEOUT_MS = 5000;
@@ -101,10 +104,12 @@ export function checkSchema(database: DatabaseSync): void {
 
 /** Reads and verifies the `facts` table. Throws if the format is newer than this release. */
 export function readFacts(database: DatabaseSync): Facts {
-  const facts = new Map(database.prepare("SELECT * FROM facts").all().map(({ name, value }) => [name, value]));
+  const rows = database.prepare("SELECT * FROM facts WHERE name NOT GLOB 'pending part *'").all();
+  const facts = new Map(rows.map(({ name, value }) => [name, value]));
   const version = String(facts.get("version"));
   if (!/^\d+\.\d+$/.test(version)) throw new StateCorruption("The database is corrupt: it has no format version.");
-  if (Number.parseInt(version) > MAJOR && !(version === PENDING_VERSION && facts.has("pending"))) {
+  const hasPending = [PENDING_VERSION, UNCOMPRESSED_VERSION].includes(version) && facts.has("pending");
+  if (Number.parseInt(version) > MAJOR && !hasPending) {
     throw new StoreFailure(`The database has format version ${version}, but this release supports up to ${VERSION}.`);
   }
   const numbers = NUMERIC_FACTS.map((name) => Number(facts.get(name) ?? 0));

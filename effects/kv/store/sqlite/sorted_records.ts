@@ -23,6 +23,27 @@ export function forEachSorted(bytes: Uint8Array<ArrayBuffer>, visit: RecordCallb
   }
 }
 
+/** Visits the live records in the order in which they were added. */
+export function forEachStored(bytes: Uint8Array<ArrayBuffer>, visit: RecordCallback): void {
+  const records = new Records(bytes);
+  for (let at = 0; at < bytes.length; at = records.after(at)) {
+    if (bytes[at] !== SUPERSEDED) visit(bytes[at], records.key(at), records.value(at));
+  }
+}
+
+/** Encodes one record, without spare room for its value. */
+export function encodeRecord(family: number, key: Bytes, value: Bytes | null): Bytes {
+  const record = new Uint8Array(RECORD_HEADER + key.length + (value?.length ?? 0));
+  const words = new DataView(record.buffer);
+  record[0] = family;
+  [key.length, value?.length ?? 0, value?.length ?? REMOVED].forEach((word, i) =>
+    words.setUint32(1 + 4 * i, word, true)
+  );
+  record.set(key, RECORD_HEADER);
+  record.set(value ?? [], RECORD_HEADER + key.length);
+  return record;
+}
+
 /** Sorts the keys that `family` has in `blocks`. Returns a function that iterates over them from a start key. */
 export function sortedKeys(blocks: readonly Bytes[], family: number): (start: Bytes) => Iterator<Bytes, void> {
   const records = new Records(concatBytes(blocks));
@@ -69,6 +90,11 @@ class Records {
     return length === REMOVED ? null : this.#bytes.subarray(from, from + length);
   }
 
+  /** The offset of the next record. */
+  after(at: number): number {
+    return at + RECORD_HEADER + this.#keyLength(at) + this.#words.getUint32(at + 5, true);
+  }
+
   /** Returns the offsets of a family's live records in key order. */
   sorted(family: number): readonly number[] {
     const records = this.#live(family);
@@ -82,9 +108,8 @@ class Records {
 
   #live(family: number): number[] {
     const records: number[] = [];
-    for (let at = 0; at < this.#bytes.length;) {
+    for (let at = 0; at < this.#bytes.length; at = this.after(at)) {
       if (this.#bytes[at] === family && family !== SUPERSEDED) records.push(at);
-      at += RECORD_HEADER + this.#keyLength(at) + this.#words.getUint32(at + 5, true);
     }
     return records;
   }

@@ -308,7 +308,7 @@ class PinnedSnapshot {
     this.path = path;
     this.#database = connect(path, 2 << 10, (database) => {
       database.exec("BEGIN");
-      database.prepare("SELECT * FROM facts").all(); // The first read fixes the snapshot.
+      database.prepare("SELECT count(*) FROM facts").all(); // The first read fixes the snapshot.
     });
     this.#chunks = chunksOf(pagesOf(this.#database));
   }

@@ -26,7 +26,7 @@ export type WorkerRequest =
   /** Stages one memtable block for the next `Commit` or `Count`. */
   | { readonly type: "Stage"; readonly block: Uint8Array<ArrayBuffer> }
   | Commit
-  /** Writes some of the pending rows. */
+  /** Takes the next step of a commit that was too large for one transaction. */
   | { readonly type: "WritePending" }
   /** Counts a family's keys as if the staged blocks were committed, and discards the blocks. */
   | { readonly type: "Count"; readonly family: number; readonly isCleared: boolean }
@@ -54,7 +54,7 @@ interface Results {
   Open: Opened;
   /** Null if the disk is full or the database is locked. Nothing was written then. */
   Commit: DatabaseStatus | null;
-  /** Null if not even one row could be written. */
+  /** Null if not even the smallest step was possible. */
   WritePending: DatabaseStatus | null;
   Count: number;
   Checkpoint: DatabaseStatus;
@@ -83,8 +83,10 @@ export interface DatabaseStatus {
   readonly freeBytes: number;
   /** The disk space that one flush or the WAL may take. It shrinks as the volume fills. */
   readonly scratchBytes: number;
-  /** Whether the last commit has rows that are not in their tables yet. */
+  /** Whether the last commit needs further steps until its rows are in their tables. */
   readonly hasPending: boolean;
+  /** The free space that the last commit is waiting for, or 0. */
+  readonly neededBytes: number;
   /** What has prevented the last transaction, or null. */
   readonly commitObstacle: ObstacleCause | null;
   /** What has prevented the last attempt to checkpoint or to truncate the WAL, or null. */

@@ -5,6 +5,8 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
+import { roomToFlush, roomToRewrite } from "../../../../core/disk/flush.ts";
+import type { Bytes } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { fsyncFile } from "../../../runtime/platform/fsync.ts";
@@ -18,7 +20,7 @@ import { type Mark, recoverFiles, resultOf, writeMark } from "./checkpoint_mark.
 import { CheckpointRoom } from "./checkpoint_room.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
-import { type PendingRow, readPending, removePending, storePending } from "./pending_rows.ts";
+import { countParts, keepParts, type PendingRow, readPending, storeParts, toParts } from "./pending_rows.ts";
 import { describeObstacle } from "./row_checksum.ts";
 import {
   BUSY_TIMEOUT_MS,
@@ -47,6 +49,15 @@ const VACUUM_PAGES = 2048;
 const SCRATCH_SHARE = 1 / 8;
 const MIN_SCRATCH_BYTES = 1 << 18;
 
+/** The compressed copy of a commit's rows, while it is being stored. */
+interface RowCopy {
+  readonly commit: Omit<Commit, "type">;
+  readonly parts: readonly Bytes[];
+  readonly storedParts: number;
+  /** The room that the rest of the commit needs. */
+  readonly roomBytes: number;
+}
+
 export class WritingConnection {
   /** False for a version 1 database, which must be converted before it is written to. */
   readonly hasChecksums: boolean;
@@ -56,8 +67,10 @@ export class WritingConnection {
   readonly #room: CheckpointRoom;
   #tables: Tables;
   #applied: number;
+  #copy: RowCopy | null = null;
   /** The rows of the last commit that remain to be written. */
   #pending: PendingRow[] | null = null;
+  #neededBytes = 0;
   #commitObstacle: ObstacleCause | null = null;
   #checkpointObstacle: ObstacleCause | null = null;
 
@@ -79,9 +92,12 @@ export class WritingConnection {
       if (isFull && wal.isCheckpointed) this.#room.trim();
       this.truncateWal();
       for (this.#pending = readPending(this.#database); this.#pending !== null; this.truncateWal()) {
-        if (!this.writePending()) throw new StoreFailure(`${describeObstacle(this.#commitObstacle)}.`);
+        if (!this.writePending()) {
+          throw new StoreFailure(`${describeObstacle(this.#commitObstacle, this.#neededBytes)}.`);
+        }
         this.sync(true);
       }
+      if (countParts(this.#database) > 0) this.#deleteUnfinishedCopy();
     } catch (error) {
       this.close();
       throw error;
@@ -100,9 +116,10 @@ export class WritingConnection {
       counts: this.#tables.families.map(({ count }) => count),
       logBytes: this.#wal.bytes,
       fileBytes: this.#pragma("page_count") * PAGE_BYTES,
-      freeBytes: this.#pragma("freelist_count") * PAGE_BYTES,
+      freeBytes: this.#unusedBytes(),
       scratchBytes: this.#scratchBytes(),
-      hasPending: this.#pending !== null,
+      hasPending: this.#copy !== null || this.#pending !== null,
+      neededBytes: this.#neededBytes,
       commitObstacle: this.#commitObstacle,
       checkpointObstacle: this.#checkpointObstacle,
     };
@@ -132,46 +149,35 @@ export class WritingConnection {
 
   /**
    * Atomically commits a memtable's blocks and metadata. Returns false, and changes nothing, if the disk is full or
-   * another program holds the write lock. If there is room only for a compact copy, the rows remain pending until
-   * `writePending` has written them.
+   * another program holds the write lock. If there is room only for small transactions, it takes the first step, and
+   * `writePending` must take the others.
    */
-  commit(blocks: Uint8Array<ArrayBuffer>, { cleared, index, records }: Omit<Commit, "type">): boolean {
-    const commitWith = (writeRows: () => void): boolean =>
-      this.#transact(() => {
-        for (const family of cleared) this.#tables.families[family].clear();
-        writeRows();
-        this.#tables.finish(index, records);
-        this.#room.commit();
-      });
+  commit(blocks: Uint8Array<ArrayBuffer>, commit: Omit<Commit, "type">): boolean {
     const { families } = this.#tables;
-    if (!commitWith(() => forEachSorted(blocks, (family, key, value) => families[family].set(key, value)))) {
-      // The copy takes space twice, in the WAL and in the database, and the rows need as much again.
-      const fits = this.#commitObstacle !== "connection" && blocks.length <= 2 * this.#scratchBytes();
-      if (!fits || !commitWith(() => storePending(this.#database, blocks))) return false;
-      this.#pending = readPending(this.#database);
-    }
-    this.#applied = index;
-    return true;
+    const writeRows = (): void => forEachSorted(blocks, (family, key, value) => families[family].set(key, value));
+    if (this.#commitWith(commit, writeRows)) return true;
+    if (this.#commitObstacle === "connection") return false;
+    const parts = toParts(blocks);
+    const [copyBytes, { growthBytes, stepBytes }] = [sizeOf(parts), this.#measure(blocks, commit.cleared)];
+    const copy = { commit, parts, storedParts: 0, roomBytes: roomToFlush({ copyBytes, growthBytes, stepBytes }) };
+    // Free pages of the database can hold the copy and the growth, but not the WAL of a step.
+    const neededBytes = Math.max(
+      copy.roomBytes - this.#unusedBytes(),
+      roomToFlush({ copyBytes: 0, growthBytes: 0, stepBytes }),
+    );
+    if (neededBytes <= this.#freeBytes()) return this.#storeNextParts(copy);
+    // An unfinished copy would only take the last space from the log, but one transaction can do no harm.
+    if (copyBytes <= 2 * this.#scratchBytes() && this.#storeParts(copy, parts.length)) return true;
+    return this.#needs(neededBytes);
   }
 
-  /** Writes as many pending rows as fit into the WAL. Returns false if not even one does. */
+  /** Takes the next step of the last commit. Returns false if not even the smallest one fits. */
   writePending(): boolean {
+    if (this.#copy !== null) return this.#storeNextParts(this.#copy);
     const pending = this.#pending ?? [];
     const maxRows = Math.min(pending.length + 1, Math.ceil(2 * this.#scratchBytes() / PAGE_BYTES));
-    for (let count = maxRows; count > 0; count = Math.floor(count / 2)) {
-      const rows = pending.slice(0, count);
-      const isWritten = this.#transact(() => {
-        for (const { family, key, value } of rows) this.#tables.families[family].set(key, value);
-        if (rows.length === pending.length) removePending(this.#database);
-        this.#tables.finish(this.#applied, []);
-        this.#room.commit();
-      });
-      if (this.#commitObstacle === "connection") break;
-      if (!isWritten) continue;
-      this.#pending = rows.length === pending.length ? null : pending.slice(count);
-      return true;
-    }
-    return false;
+    return this.#halving(maxRows, (count) => this.#writeRows(pending, count)) ||
+      this.#needs(roomToRewrite(sizeOf(pending.flatMap(({ key, value }) => value === null ? [] : [key, value]))));
   }
 
   /**
@@ -210,6 +216,89 @@ export class WritingConnection {
     this.#room.close();
   }
 
+  #commitWith({ cleared, index, records }: Omit<Commit, "type">, writeRows: () => void): boolean {
+    const isCommitted = this.#transact(() => {
+      for (const family of cleared) this.#tables.families[family].clear();
+      writeRows();
+      this.#tables.finish(index, records);
+      this.#room.commit();
+    });
+    if (isCommitted) this.#applied = index;
+    return isCommitted;
+  }
+
+  /** Returns the size of the largest row in `blocks`, and by how much they enlarge the tables. */
+  #measure(blocks: Uint8Array<ArrayBuffer>, cleared: readonly number[]): { stepBytes: number; growthBytes: number } {
+    const readers: PairReader[] = [];
+    let [stepBytes, growthBytes] = [0, 0];
+    forEachSorted(blocks, (family, key, value) => {
+      const reader = readers[family] ??= new PairReader(this.#database, family);
+      const storedLength = cleared.includes(family) ? null : reader.lengthOf(key);
+      const bytes = value === null ? 0 : key.length + value.length;
+      stepBytes = Math.max(stepBytes, bytes);
+      growthBytes += bytes - (storedLength === null ? 0 : key.length + storedLength);
+    });
+    return { stepBytes, growthBytes };
+  }
+
+  #storeNextParts(copy: RowCopy): boolean {
+    const [rest, scratchBytes] = [copy.parts.slice(copy.storedParts), this.#scratchBytes()];
+    let bytes = 0;
+    const maxCount = rest.filter(({ length }, i) => (bytes += length) <= scratchBytes || i === 0).length;
+    return this.#halving(maxCount, (count) => this.#storeParts(copy, count)) || this.#needs(copy.roomBytes);
+  }
+
+  #storeParts(copy: RowCopy, count: number): boolean {
+    const { commit, parts, storedParts: from } = copy;
+    const store = (): void => storeParts(this.#database, parts, from, from + count);
+    if (from + count === parts.length) {
+      if (!this.#commitWith(commit, store)) return false;
+      [this.#copy, this.#pending] = [null, readPending(this.#database)];
+      return true;
+    }
+    if (!this.#writeWith(store)) return false;
+    const roomBytes = copy.roomBytes - sizeOf(parts.slice(from, from + count));
+    this.#copy = { ...copy, storedParts: from + count, roomBytes };
+    return true;
+  }
+
+  #writeRows(pending: readonly PendingRow[], count: number): boolean {
+    const isWritten = this.#writeWith(() => {
+      keepParts(this.#database, pending.at(count)?.part ?? 0); // This comes first, so that the rows can reuse the pages.
+      for (const { family, key, value } of pending.slice(0, count)) this.#tables.families[family].set(key, value);
+    });
+    if (isWritten) this.#pending = count >= pending.length ? null : pending.slice(count);
+    return isWritten;
+  }
+
+  /** If there is no room even for this, the next copy replaces the unfinished one. */
+  #deleteUnfinishedCopy(): void {
+    if (!this.#writeWith(() => keepParts(this.#database, 0))) return;
+    this.sync(true);
+    this.truncateWal();
+  }
+
+  /** Commits a transaction that leaves the applied index as it is. */
+  #writeWith(write: () => void): boolean {
+    return this.#commitWith({ cleared: [], index: this.#applied, records: [] }, write);
+  }
+
+  /** Tries ever smaller steps until one succeeds. */
+  #halving(maxCount: number, step: (count: number) => boolean): boolean {
+    for (let count = maxCount; count > 0; count = Math.floor(count / 2)) {
+      if (step(count)) return true;
+      if (this.#commitObstacle === "connection") break;
+    }
+    return false;
+  }
+
+  /** Records that a commit waits for free space. The failed attempt has shown that it needs more than there is. */
+  #needs(bytes: number): false {
+    const isVolumeFull = this.#commitObstacle === "volume" && this.#freeBytes() < Infinity;
+    this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#freeBytes() + PAGE_BYTES) : 0;
+    return false;
+  }
+
   /** Runs `write`, which must commit, in a transaction. Returns false if a lack of space or a lock prevents that. */
   #transact(write: () => void): boolean {
     try {
@@ -218,7 +307,7 @@ export class WritingConnection {
       this.#database.exec(`PRAGMA user_version = ${(this.#pragma("user_version") + 1) | 0}`);
       write();
       this.#wal.changed();
-      this.#commitObstacle = null;
+      [this.#commitObstacle, this.#neededBytes] = [null, 0];
       return true;
     } catch (error) {
       this.#commitObstacle = this.#obstacleIn(error);
@@ -278,10 +367,22 @@ export class WritingConnection {
     return (this.#pragma("user_version") + this.#pragma("schema_version")) | 0;
   }
 
-  #scratchBytes(): number {
-    const freeBytes = volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity;
-    return Math.max(MIN_SCRATCH_BYTES, Math.floor(freeBytes * SCRATCH_SHARE));
+  /** The size of the free pages in the database. */
+  #unusedBytes(): number {
+    return this.#pragma("freelist_count") * PAGE_BYTES;
   }
+
+  #freeBytes(): number {
+    return volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity;
+  }
+
+  #scratchBytes(): number {
+    return Math.max(MIN_SCRATCH_BYTES, Math.floor(this.#freeBytes() * SCRATCH_SHARE));
+  }
+}
+
+function sizeOf(arrays: readonly Bytes[]): number {
+  return arrays.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Rejects an unusable database before changing it. Its state must have reached the index `durable`. */

@@ -42,8 +42,12 @@ export function discardOf(durability: DiscardableDurability | undefined): (() =>
 /** The key in a node's status of the disk with the least room among those that limit writes. */
 export const TIGHTEST_DISK: unique symbol = Symbol("tightestDisk");
 
+/** The key beside it of the size of a durable state. */
+export const DURABLE_BYTES: unique symbol = Symbol("durableBytes");
+
 export interface WithTightestDisk {
   readonly [TIGHTEST_DISK]?: DiskStatus;
+  readonly [DURABLE_BYTES]?: number;
 }
 
 /** Measures a storage's volume. Returns undefined if its size is unknown. */

@@ -15,6 +15,8 @@ export interface Obstacle {
   readonly blocksWrites: boolean;
   readonly walPath: string;
   readonly walBytes: number;
+  /** The free space without which the waiting writes cannot be stored, if it is known. */
+  readonly neededBytes?: number;
 }
 
 /** The key of the method of `Durability`. A symbol cannot collide with a user's field. */
@@ -44,6 +46,18 @@ export function borrowedBytes(durability: ObstructedDurability | undefined): num
   } catch {
     return 0;
   }
+}
+
+/** Rounds up, which also keeps the text from changing with every attempt. */
+export function describeNeed(neededBytes: number): string {
+  return `at least ${Math.ceil(neededBytes / 2 ** 20)} MiB of free space`;
+}
+
+/** Says how much space a state machine needs to continue. Deleting data cannot help it, because deletes wait too. */
+export function neededSpaceAlarm(peer: NodeId, obstacle: Obstacle | null): Alarm | null {
+  if (obstacle?.neededBytes === undefined) return null;
+  const what = `it needs ${describeNeed(obstacle.neededBytes)} on its volume to store the entries that it has applied`;
+  return { type: "Alert", peer, code: "NoRoomToApply", what };
 }
 
 /** Returns null while the obstacle does no harm. The texts have no sizes, because a new text starts a new alarm. */

@@ -10,7 +10,7 @@ import {
   type MemberReport,
   noVerdict,
 } from "../../../../core/disk/assess.ts";
-import { atQuota, usableRoom } from "../../../../core/disk/reserve.ts";
+import { atQuota, isAmple, usableRoom } from "../../../../core/disk/reserve.ts";
 import {
   type DeclinedSnapshot,
   declinesSnapshots,
@@ -19,6 +19,7 @@ import {
 } from "../../../../core/disk/snapshots.ts";
 import {
   commandFits,
+  deleteFits,
   type DiskUse,
   logFits,
   type LogOutcome,
@@ -36,7 +37,7 @@ import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.t
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
-import { borrowedBytes, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
+import { borrowedBytes, neededSpaceAlarm, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -76,6 +77,7 @@ export class DiskWatch {
     this.#parts = parts;
     this.measure();
     parts.journal.poll(() => obstacleAlarm(parts.identity.id, obstacleOf(parts.machine.durability), this.own));
+    parts.journal.poll(() => neededSpaceAlarm(parts.identity.id, obstacleOf(parts.machine.durability)));
     parts.journal.poll(() => this.#directoryAlarm());
   }
 
@@ -129,6 +131,11 @@ export class DiskWatch {
     return this.#verdict.limit?.disk;
   }
 
+  /** The size of the state, if the state machine stores it itself. */
+  get durableBytes(): number {
+    return this.#parts.machine.durability === undefined ? 0 : this.#assessed?.stateBytes ?? 0;
+  }
+
   /** Call with the size of the entries that are appended to the log. */
   written(bytes: number): void {
     this.#writtenBytes += bytes;
@@ -175,7 +182,18 @@ export class DiskWatch {
   /** Whether the disks have room for a command of `bytes`, after the commands that are queued. */
   fits(use: DiskUse, bytes: number, queuedBytes: number): boolean {
     if (use === "data" && this.#isBehind) return false;
+    if (use === "keys" && this.#deleteFitsHere(bytes)) return true;
     return commandFits(this.#verdict, use, bytes, this.#writtenBytes + queuedBytes);
+  }
+
+  /**
+   * A flush may have taken the space of any replica for a moment, which only its own node knows. If this node's volume
+   * is tight too, the replicas' volumes are probably alike, and its answer stands for all.
+   */
+  #deleteFitsHere(bytes: number): boolean {
+    const { durability } = this.#parts.machine;
+    if (durability === undefined) return true;
+    return !isAmple(this.measure()) && deleteFits(this.own, this.#headroom, borrowedBytes(durability), bytes);
   }
 
   /** Explains a rejection. */

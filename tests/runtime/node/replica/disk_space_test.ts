@@ -6,6 +6,7 @@ import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
+import { nextSteps } from "../../../../effects/runtime/findings/next_steps.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
 import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import { copyOnWriteSystem, spaceOf } from "../../../../effects/runtime/disk/volume.ts";
@@ -128,6 +129,19 @@ describe("a cluster on small disks", () => {
     assertMatch(alerts(), /its WAL kv\/pairs-1.db-wal is filling the disk, because another program/);
     await obstruct(null);
     assertEquals(alarmsOf(cluster.node(1)), []);
+  });
+
+  it("says how much space a blocked state machine needs, and does not advise deleting data", async () => {
+    await setUp(CAPACITY);
+    await obstruct({ cause: "volume", blocksWrites: true, neededBytes: 2.5 * 2 ** 20 });
+    assertEquals(alarmsOf(cluster.node(1)), ["DiskFull", "NoRoomToApply"]);
+    assertMatch(alerts(), /it needs at least 3 MiB of free space on its volume/);
+    const findings = cluster.node(1).journal.alarms().map(({ code, what }) => ({
+      cause: { type: "Alert", node: 1, code, what },
+      to: null,
+    }));
+    const steps = nextSteps(findings as never, { voters: [1], hasLeader: true });
+    assertEquals(steps.map((step) => step.split(",")[0]), ["Enlarge the volume of node 1"]);
   });
 
   it("rejects growing writes at a quota that the free space does not show, and names it", async () => {
@@ -496,7 +510,7 @@ describe("a cluster on small disks", () => {
     Object.assign(machines[1], {
       mayGrow: () => false,
       apply: ({ commands }: { commands: readonly number[] }) => commands,
-      [DISK_USE]: (command: number) => DISK_USES[Math.abs(command) - 1],
+      [DISK_USE]: (command: number) => DISK_USES.filter((use) => use !== "keys")[Math.abs(command) - 1],
     });
     machines[1].codec.command.encode = (command) =>
       new TextEncoder().encode(`${command}`.padEnd(command < 0 ? 4e4 : 0));
