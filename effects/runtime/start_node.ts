@@ -59,6 +59,7 @@ import {
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import { restoreMachine, SystemState } from "./node/state/system_state.ts";
+import { notifyStart } from "./node/contract/start_phase.ts";
 import { openToRestore } from "./node/contract/disk_reserve.ts";
 import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
 
@@ -218,6 +219,7 @@ function startOn<Command, Reply, Query, Answer>(
   { commands = OPAQUE_COMMANDS, entry, isTakeover }: InternalSettings,
 ): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
   const { logger, memoryBytes, stateMachine: { durability } } = settings;
+  notifyStart(durability, "begun");
   for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
   if (memoryBytes < Infinity) {
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
@@ -387,6 +389,7 @@ function run<Command, Reply, Query, Answer>(
     TE.match(
       ({ message }) => E.left(new StartFailure({ type: "Transport", message })),
       (open) => {
+        notifyStart(settings.stateMachine.durability, "succeeded");
         running.run(adaptOpenTransport(open), outbox);
         return E.right(running);
       },

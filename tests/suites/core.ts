@@ -61,3 +61,4 @@ import "../core/tinykv/snapshot_2c_test.ts";
 import "../core/tinykv/transfer_3a_test.ts";
 import "../core/transfer_test.ts";
 import "../core/vote_test.ts";
+import "../core/writes/waiting_test.ts";

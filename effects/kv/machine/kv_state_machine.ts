@@ -7,6 +7,7 @@ import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { IS_UNLINKED, isUnlinked } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
+import { notifyStart, ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { CommandEngine } from "../engine/engine.ts";
@@ -153,6 +154,7 @@ export function kvStateMachine(
       sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
       ...{ [IS_UNLINKED]: () => isUnlinked(durability) },
       ...{ [OBSTACLE]: () => obstacleOf(durability), [BORROWED_BYTES]: () => borrowedBytes(durability) },
+      ...{ [ON_START]: (phase: StartPhase) => notifyStart(durability, phase) },
       ...discard && { [DISCARD_STATE]: async () => await scheduler.run(replaceState(discard)) },
     },
   };

@@ -6,7 +6,6 @@ import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { readdirSync, renameSync, rmSync } from "node:fs";
 import type { MoveAside } from "../../../core/forming/action.ts";
 import { hasGrown } from "../../../core/forming/addresses.ts";
 import type { Config } from "../../../core/forming/state.ts";
@@ -26,11 +25,9 @@ import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
 import { moveAside, startUntilPlaced, suffixOf } from "../../runtime/node/forming/start_over.ts";
 import { startNodeHandle } from "../../runtime/start_node.ts";
-import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { volumeSpace } from "../../runtime/disk/volume.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
-import { REMOVED_SUFFIX } from "../../runtime/storage/set_aside.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
@@ -52,6 +49,7 @@ import type { KvStore } from "../store/store.ts";
 import { ClientLimit, openFiles } from "./client_limit.ts";
 import { kvCommandReader } from "./command_reader.ts";
 import { heapWarning, limitGarbage } from "./garbage_limit.ts";
+import { setStoreAside } from "./set_store_aside.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 
 /** The log may take one eighth of a small volume. */
@@ -120,20 +118,6 @@ async function setDataAside(
   const { clock, storage } = host ?? { clock: systemClock, storage: storageOf(settings) };
   if (!host) setStoreAside(settings.data, suffixOf(move, clock));
   await moveAside(storage, move, { clock, logger });
-}
-
-function setStoreAside(data: string, suffix: string): void {
-  const names = readdirSync(data);
-  if (!names.includes("kv")) return;
-  const isRemoved = REMOVED_SUFFIX.test(suffix);
-  const target = isRemoved ? `kv${suffix}` : `kv${suffix}-${Date.now()}`;
-  // If the target exists, a start after a kill has created an empty store.
-  if (names.includes(target)) rmSync(`${data}/kv`, { recursive: true });
-  else renameSync(`${data}/kv`, `${data}/${target}`);
-  const isSuperseded = (name: string): boolean =>
-    name !== "kv" && name !== target && name.replace(REMOVED_SUFFIX, "") === "kv";
-  for (const name of isRemoved ? names.filter(isSuperseded) : []) rmSync(`${data}/${name}`, { recursive: true });
-  systemDisk(data).syncFolder("");
 }
 
 function storageOf({ compactBytes, data }: RaftKvSettings): Storage {

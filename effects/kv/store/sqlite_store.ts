@@ -24,6 +24,7 @@ import {
 import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
+import { ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
@@ -141,6 +142,8 @@ class OpenSqliteStore implements SqliteStore {
       size: () => this.#status.fileBytes,
       ...{ [DISCARD_STATE]: () => this.#discard(), [IS_UNLINKED]: () => this.#reader.isUnlinked },
       ...{ [OBSTACLE]: () => this.#obstacle(), [BORROWED_BYTES]: () => this.#borrowedBytes() },
+      // The store's next operation reports a failure.
+      ...{ [ON_START]: (phase: StartPhase) => void worker.call({ type: "Start", phase }).catch(() => {}) },
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,

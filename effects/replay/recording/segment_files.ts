@@ -5,10 +5,17 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Disk, DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
+import { contentOf } from "../../runtime/disk/content_of.ts";
+import { vacate } from "../../runtime/disk/vacate.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
+import { FORMATS } from "../../runtime/wire/version.ts";
+import { SegmentDecoder } from "./segment_decoder.ts";
 import { segmentName, sequenceOf } from "./segment_name.ts";
 
 const LOCK_FILE = "lock";
+
+/** Enough for the first record of a segment. */
+const HEAD_BYTES = 1_024;
 
 interface ClosedSegment {
   readonly name: string;
@@ -19,6 +26,8 @@ interface ClosedSegment {
 export class SegmentFiles {
   #closed: ClosedSegment[] = [];
   #next = 1;
+  /** The number of the file that was begun last. */
+  #begun = 0;
   #name = "";
   #file: DiskFile | null = null;
   #written = 0;
@@ -49,14 +58,9 @@ export class SegmentFiles {
       throw new DiskError("Failed", this.#folder, `Another process is recording into this directory${which}`);
     }
     this.#unlock = lock.value;
-    this.#closed = [];
-    this.#next = 1;
-    for (const name of this.#disk.list(this.#folder)) {
-      const sequence = sequenceOf(name);
-      if (O.isNone(sequence)) continue;
-      this.#closed.push({ name, bytes: this.#sizeOf(name) });
-      this.#next = Math.max(this.#next, sequence.value + 1);
-    }
+    const sequences = this.#ownSequences();
+    this.#closed = sequences.map(segmentName).map((name) => ({ name, bytes: this.#sizeOf(name) }));
+    this.#next = (sequences.at(-1) ?? 0) + 1;
   }
 
   /** The size on disk of the last closed segment, if any. Throws {@linkcode DiskError}. */
@@ -70,6 +74,9 @@ export class SegmentFiles {
     this.end();
     const sequence = this.#next;
     this.#name = segmentName(sequence);
+    // Numbers must be consecutive, so a stray file with this one has to move.
+    if (sequence !== this.#begun) vacate(this.#disk, this.#folder, this.#name);
+    this.#begun = sequence;
     this.#file = this.#disk.open(this.#path(this.#name), { create: true });
     this.#file.truncate(0); // a failed attempt may have left data
     this.#written = 0;
@@ -135,6 +142,25 @@ export class SegmentFiles {
     this.#unlock = null;
   }
 
+  /** The numbers of this recording's segments, in order. A copy, even one with a date as its name, states another number. */
+  #ownSequences(): readonly number[] {
+    const [own, unfinished] = [new Set<number>(), new Set<number>()];
+    for (const name of this.#disk.list(this.#folder)) {
+      const sequence = O.toUndefined(sequenceOf(name));
+      if (sequence === undefined || name !== segmentName(sequence)) continue;
+      const head = contentOf(this.#disk.open(this.#path(name)), HEAD_BYTES);
+      const stated = statedSequence(head);
+      if (stated === sequence) own.add(sequence);
+      else if (stated === undefined && beginsLikeSegment(head)) unfinished.add(sequence);
+    }
+    // A crash can leave a segment without its first record. Only its place in the numbering shows that it is ours.
+    if (unfinished.has(1)) own.add(1);
+    for (const sequence of own) {
+      for (const neighbor of [sequence - 1, sequence + 1]) if (unfinished.has(neighbor)) own.add(neighbor);
+    }
+    return [...own].sort((a, b) => a - b);
+  }
+
   #sizeOf(name: string): number {
     const file = this.#disk.open(this.#path(name));
     try {
@@ -147,4 +173,16 @@ export class SegmentFiles {
   #path(name: string): string {
     return this.#folder === "" ? name : `${this.#folder}/${name}`;
   }
+}
+
+/** The number in the first record, if that can be read. */
+function statedSequence(head: Bytes): number | undefined {
+  const record = O.toUndefined(O.tryCatch(() => new SegmentDecoder("").push(head)))?.at(0)?.record;
+  return record?.type === "Segment" ? record.sequence : undefined;
+}
+
+/** A power failure can leave zeros in place of the first bytes. */
+function beginsLikeSegment(head: Bytes): boolean {
+  const { magic } = FORMATS.recording;
+  return head.subarray(0, magic.length).every((byte, i) => byte === 0 || byte === magic.charCodeAt(i));
 }

@@ -2,10 +2,10 @@
 import type { Bytes } from "../../../core/entry.ts";
 import type { DiskFile } from "./disk.ts";
 
-/** Reads all of `file` and closes it. */
-export function contentOf(file: DiskFile): Bytes {
+/** Reads all of `file`, or its first `maxBytes`, and closes it. */
+export function contentOf(file: DiskFile, maxBytes = Infinity): Bytes {
   try {
-    const bytes = new Uint8Array(file.size());
+    const bytes = new Uint8Array(Math.min(file.size(), maxBytes));
     return bytes.subarray(0, file.read(bytes, 0));
   } finally {
     file.close();

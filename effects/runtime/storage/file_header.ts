@@ -45,6 +45,12 @@ export function readFileHeader(bytes: Bytes, format: FormatName): FileHeader {
   return type === "OtherFormat" ? NO_HEADER : { type: "UnknownVersion", message };
 }
 
+/** Whether `bytes` begin like a file of this format, however short or corrupt the rest is. */
+export function hasMagic(bytes: Bytes, format: FormatName): boolean {
+  const { magic } = FORMATS[format];
+  return bytes.length > 0 && bytes.subarray(0, magic.length).every((byte, i) => byte === magic.charCodeAt(i));
+}
+
 const CHECKSUM_AT = 5;
 
 /** The checksum of the frame that begins at `at`. */

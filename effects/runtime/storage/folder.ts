@@ -1,6 +1,9 @@
 // File operations relative to a storage's data directory.
 import type { Option } from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { contentOf } from "../disk/content_of.ts";
 import type { Disk, DiskFile, DiskSpace } from "../disk/disk.ts";
+import { vacate } from "../disk/vacate.ts";
 
 export class Folder {
   readonly #disk: Disk;
@@ -34,6 +37,16 @@ export class Folder {
 
   rename(from: string, to: string): void {
     this.#disk.rename(this.#at(from), this.#at(to));
+  }
+
+  /** Frees a name without deleting anything. */
+  vacate(name: string): void {
+    vacate(this.#disk, this.#path, name);
+  }
+
+  /** Returns up to `length` bytes from the start of a file. */
+  head(name: string, length: number): Bytes {
+    return contentOf(this.open(name), length);
   }
 
   remove(name: string): void {

@@ -24,6 +24,7 @@ import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts
 import { finishSetAside, resumeSetAside } from "./set_aside.ts";
 import {
   completeName,
+  isStraySnapshot,
   type Pause,
   readEnds,
   type SnapshotName,
@@ -401,7 +402,13 @@ function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<Stora
   const obsolete: string[] = [];
   const notices: string[] = [];
   let newest: Option<Snapshot> = O.none;
-  const names = snapshotNames(folder);
+  const all = snapshotNames(folder);
+  const names = all.filter(([name, what]) =>
+    !("at" in what && isStraySnapshot(folder, name, what.at, log.matches(what.at.index, what.at.term)))
+  );
+  for (const [name] of all.filter((one) => !names.includes(one))) {
+    notices.push(`Ignored ${folder.show(name)}: it does not hold the snapshot that its name states.`);
+  }
   for (const [name, what] of names) {
     if (what.type === "Incoming") continue;
     if (what.type === "Received" && names.some(([name]) => name === completeName("Made", what.at))) {
@@ -414,7 +421,7 @@ function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<Stora
       notices.push(`Removed the snapshot ${folder.show(name)}: ${why}.`);
       continue;
     }
-    const found = load(folder, name, what.at);
+    const found = load(folder, name);
     if (E.isLeft(found)) return found;
     if (what.type === "Made" && isAhead(what.at, log)) return E.left(ahead(folder.show(name), log));
     complete.push(found.right);
@@ -429,7 +436,7 @@ function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<Stora
 
 /** Whether there is a complete snapshot. */
 function hasSnapshots(folder: Folder): boolean {
-  return snapshotNames(folder).some(([, { type }]) => type === "Made" || type === "Received");
+  return snapshotNames(folder).some(([name, what]) => "at" in what && !isStraySnapshot(folder, name, what.at, true));
 }
 
 function snapshotNames(folder: Folder): readonly (readonly [string, SnapshotName])[] {
@@ -449,17 +456,10 @@ function isAhead({ index, term }: EntryId, log: Log): boolean {
   return index > log.last.index || (log.knows(index) && log.termAt(index) !== term);
 }
 
-function load(folder: Folder, name: string, at: EntryId): Either<StorageError, CompleteSnapshot> {
+function load(folder: Folder, name: string): Either<StorageError, CompleteSnapshot> {
   const file = folder.open(name);
   try {
-    const path = folder.show(name);
-    const ends = readEnds(file, path);
-    if (E.isLeft(ends)) return ends;
-    const { index, term } = ends.right.snapshot;
-    if (index !== at.index || term !== at.term) {
-      return E.left(damaged(path, 0, "the snapshot's index and term do not match its file name"));
-    }
-    return E.right({ ...ends.right, name });
+    return pipe(readEnds(file, folder.show(name)), E.map((ends) => ({ ...ends, name })));
   } finally {
     file.close();
   }

@@ -24,14 +24,14 @@ import {
   segmentName,
   sequenceOf,
 } from "./log/segment.ts";
-import { type Pause, snapshotName, verifySnapshot } from "./snapshots/snapshot_format.ts";
+import { isStraySnapshot, type Pause, snapshotName, verifySnapshot } from "./snapshots/snapshot_format.ts";
 import type { FormerLog, RepairOptions } from "./storage.ts";
 
 const PARTIAL = "rebuilding.part";
 const CORRUPT = ".corrupt";
 
 /** Holds the terms of the former log from the start of a rebuild until no entry is missing any more. */
-const FORMER_TERMS = "former-terms";
+export const FORMER_TERMS = "former-terms";
 
 /** Returns a notice for the operator, or the reason why the directory was left unchanged. */
 export async function rebuildFolder(
@@ -42,30 +42,33 @@ export async function rebuildFolder(
   const salvaged = salvageLog(folder);
   if (salvaged === null) return E.left("the node cannot determine which entries and votes it has lost");
   const { owner, peers, position } = salvaged.metadata;
-  const segments = folder.list().filter((name) => sequenceOf(name) > 0);
-  const corrupt = [...segments];
+  const { earlier, sequences } = listSegments(folder);
+  const corrupt = [...earlier, ...sequences.map(segmentName)];
+  const terms = termsToRestore(salvaged.metadata, readFormerTerms(folder));
   let snapshot = ORIGIN;
   for (const name of folder.list()) {
     const parsed = snapshotName(name);
     if (parsed === null || !("at" in parsed)) continue;
     const { at, type } = parsed;
     if (type === "Received" && at.index > position.compacted.index) continue; // It was never installed.
+    if (isStraySnapshot(folder, name, at, termIn(terms, at.index) === at.term)) continue;
     const found = await verifySnapshot(folder, name, pause);
     if (E.isLeft(found) && found.left.type !== "Damaged") return E.left(`${name} has a newer format`);
-    if (E.isLeft(found) || found.right.index !== at.index || found.right.term !== at.term) corrupt.push(name);
+    if (E.isLeft(found)) corrupt.push(name);
     else if (at.index > snapshot.index) snapshot = at;
   }
   const hasPeers = repair.hasPeers({ identity: owner, peers });
-  const terms = termsToRestore(salvaged.metadata, readFormerTerms(folder));
   const entries = intactEntries(folder, owner, terms);
   const plan = planRebuild(salvaged, terms, { snapshot, applied: repair.applied, entries, hasPeers });
   if (E.isLeft(plan)) return plan;
 
   // Recovery ignores segments before a gap in the numbering, so this one rename switches to the new log atomically.
-  const sequence = Math.max(0, ...segments.map(sequenceOf)) + 2;
+  let sequence = Math.max(0, ...sequences) + 2;
+  const used = folder.list().map(sequenceOf);
+  while (used.includes(sequence - 1) || used.includes(sequence)) sequence++;
   await writeAtomically(folder, FORMER_TERMS, encodeTerms(terms));
   await writeAtomically(folder, segmentName(sequence), encodeSegment(plan.right, sequence, salvaged.position));
-  for (const name of corrupt) folder.rename(name, name + CORRUPT);
+  for (const name of corrupt) keepAsCorrupt(folder, name);
   folder.sync();
   const { log, state: { lost } } = plan.right;
   const outcome = lost === null
@@ -77,7 +80,12 @@ export async function rebuildFolder(
 /** Call before opening a log. A crash may have interrupted a rebuild, whose old segments must not count as obsolete. */
 export function finishRebuild(folder: Folder): void {
   if (!folder.list().includes(FORMER_TERMS)) return;
-  for (const name of listSegments(folder).earlier) folder.rename(name, name + CORRUPT);
+  for (const name of listSegments(folder).earlier) keepAsCorrupt(folder, name);
+}
+
+function keepAsCorrupt(folder: Folder, name: string): void {
+  folder.vacate(name + CORRUPT);
+  folder.rename(name, name + CORRUPT);
 }
 
 /** Call after opening a log. Returns what is known about its lost entries, and cleans up if there are none. */

@@ -10,6 +10,11 @@ import { contentOf } from "../disk/content_of.ts";
 import { Problem } from "../problem.ts";
 import type { Folder } from "./folder.ts";
 import { damaged } from "./health.ts";
+import { segmentKind } from "./log/list_segments.ts";
+import { readSyncMark, SYNC_MARK } from "./log/recover_log.ts";
+import { segmentName, sequenceOf } from "./log/segment.ts";
+import { FORMER_TERMS } from "./rebuild_folder.ts";
+import { isStraySnapshot, snapshotName } from "./snapshots/snapshot_format.ts";
 import { type OpenStorage, type Storage, StorageFailure } from "./storage.ts";
 
 /** The key of an internal method of `fileStorage`. */
@@ -39,10 +44,47 @@ const PLAN = t.type({ suffix: t.string, peers: t.array(t.tuple([t.number, t.stri
 /** The plan while it is written, while the former files are renamed, and while the new log is written. */
 const [DRAFT, MOVING, MOVED] = ["draft", "moving", "moved"].map((step) => `raftfold-set-aside.${step}`);
 
-const OWN_FILE = /\.(seg|snap)$|^(synced|former-terms)$/;
-
 /** The suffix of a removed ephemeral member's data. Every restart may add such data, so only the latest is kept. */
 export const REMOVED_SUFFIX = /\.removed-\d+$/;
+
+/**
+ * The suffixes under which earlier removed members have left their data. A user's copy can have such a suffix too, so
+ * the sync mark with that suffix must belong to the member that it names.
+ */
+export function removedSuffixes(folder: Folder): readonly string[] {
+  return folder.list().flatMap((name) => {
+    const suffix = REMOVED_SUFFIX.exec(name)?.[0];
+    const owner = suffix !== undefined && name === SYNC_MARK + suffix
+      ? readSyncMark(folder, name)?.metadata.owner
+      : undefined;
+    return owner !== undefined && O.isSome(owner) && suffix === `.removed-${owner.value.id}` ? [suffix] : [];
+  });
+}
+
+/**
+ * Whether the file `name` + `suffix` is part of a log. `ifUnknown` is the answer for a file that has the right name, and
+ * content that may be corrupt beyond recognition.
+ */
+function isPartOfLog(folder: Folder, name: string, suffix: string, ifUnknown: boolean): boolean {
+  const snapshot = snapshotName(name);
+  if (snapshot !== null && "at" in snapshot) return !isStraySnapshot(folder, name + suffix, snapshot.at, ifUnknown);
+  if (sequenceOf(name) === 0) return name === SYNC_MARK || name === FORMER_TERMS;
+  const kind = segmentKind(folder, name + suffix);
+  const previous = segmentName(sequenceOf(name) - 1) + suffix;
+  const isPreallocated = kind === "blank" && folder.list().includes(previous) &&
+    segmentKind(folder, previous) === "own";
+  return kind === "own" || isPreallocated || (kind !== "copy" && ifUnknown);
+}
+
+/** A file goes before those that identify it: a preallocated segment before its predecessor, and the sync mark last. */
+function removeFormerLog(folder: Folder, suffix: string): void {
+  const names = folder.list().filter((name) => name.endsWith(suffix)).map((name) => name.slice(0, -suffix.length));
+  for (const name of names.reverse()) {
+    if (name !== SYNC_MARK && isPartOfLog(folder, name, suffix, false)) folder.remove(name + suffix);
+  }
+  folder.sync();
+  folder.remove(SYNC_MARK + suffix);
+}
 
 /** Commits the directory to `plan`. `lock` is the name of its lock file. */
 export async function planSetAside(folder: Folder, lock: string, plan: AsidePlan): Promise<void> {
@@ -51,9 +93,10 @@ export async function planSetAside(folder: Folder, lock: string, plan: AsidePlan
     throw new Problem(`Cannot move the data in ${folder.show("")} aside: another process has opened it.`);
   }
   try {
-    const isSuperseded = (name: string): boolean =>
-      REMOVED_SUFFIX.test(plan.suffix) && REMOVED_SUFFIX.test(name) && OWN_FILE.test(name.replace(REMOVED_SUFFIX, ""));
-    for (const name of folder.list()) if (name === DRAFT || isSuperseded(name)) folder.remove(name);
+    for (const suffix of REMOVED_SUFFIX.test(plan.suffix) ? removedSuffixes(folder) : []) {
+      removeFormerLog(folder, suffix);
+    }
+    if (folder.list().includes(DRAFT)) folder.remove(DRAFT);
     const file = folder.create(DRAFT);
     try {
       file.write(new TextEncoder().encode(JSON.stringify(plan)), 0);
@@ -83,7 +126,11 @@ export function resumeSetAside(folder: Folder): AsidePlan | undefined {
   if (E.isLeft(plan)) throw new StorageFailure(damaged(folder.show(step), 0, "the plan is malformed"));
   folder.sync(); // a killed process may have left the plan's name unsynced
   if (step === MOVED) return plan.right;
-  for (const name of names) if (OWN_FILE.test(name)) folder.rename(name, name + plan.right.suffix);
+  // An unrecognizable file moves too, because the new log would take it for the remains of a lost one.
+  for (const name of names.filter((name) => isPartOfLog(folder, name, "", true))) {
+    folder.vacate(name + plan.right.suffix);
+    folder.rename(name, name + plan.right.suffix);
+  }
   folder.sync();
   folder.rename(MOVING, MOVED);
   folder.sync();

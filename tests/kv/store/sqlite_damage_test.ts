@@ -192,6 +192,22 @@ for (const last of ["nothing", "a commit", "a vacuum step", "its own ANALYZE"]) 
     }));
 }
 
+test("a database whose pages another connection has moved after the last checkpoint is not called corrupt", () =>
+  inFolder((folder) => {
+    const path = `${folder}/live.db`;
+    const writer = new WritingConnection(path, 1 << 20);
+    const outside = new DatabaseSync(path);
+    outside.exec("BEGIN; SELECT * FROM facts");
+    commit(writer, 4);
+    writer.commit(new Uint8Array(), { cleared: [0], index: 5, records: [] });
+    writer.sync(true);
+    writer.close();
+    outside.exec("ROLLBACK");
+    outside.prepare("PRAGMA incremental_vacuum").all();
+    outside.close();
+    assertThrows(() => new WritingConnection(path, 1 << 20), StateCorruption, "cannot be verified");
+  }));
+
 test("the mark of an interrupted checkpoint of release 0.9.0 needs the WAL to verify the database", () =>
   inFolder((folder) => {
     const [files] = killedInCheckpoint(folder);

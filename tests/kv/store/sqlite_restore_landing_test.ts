@@ -69,19 +69,6 @@ releaseTest("a crash during a restore keeps the old state", () =>
     await again.close();
   }));
 
-releaseTest("the newest database wins if a crash leaves two", () =>
-  inFolder(async (folder) => {
-    for (const [name, value] of [["old", "1"], ["new", "2"]]) {
-      const store = await openSqlite(`${folder}/${name}`);
-      await apply(kvStateMachine(store), Number(value), [set("a", value)]);
-      await store.close();
-    }
-    Deno.renameSync(`${folder}/new/pairs-1.db`, `${folder}/old/pairs-2.db`);
-    const store = await openSqlite(`${folder}/old`);
-    assertEquals([store.durability.index, databasesIn(`${folder}/old`)], [2, ["pairs-2.db"]]);
-    await store.close();
-  }));
-
 test("a truncated snapshot fails the store and leaves the old state on disk", () =>
   inFolder(async (folder) => {
     const store = await openSqlite(folder);

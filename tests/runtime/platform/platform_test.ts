@@ -5,7 +5,7 @@ import process from "node:process";
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { completePart, partPath } from "../../../effects/kv/store/sqlite/database_files.ts";
+import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
 import { DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { lockFile } from "../../../effects/runtime/platform/lock_file.ts";
@@ -111,9 +111,10 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
 
   for (const [platform, directories] of [["win32", []], ["linux", [".", "."]]] as const) {
     it(`files and directories are synced as ${platform} allows`, () => {
-      Deno.writeTextFileSync(partPath(folder, 2), "");
+      const files = new DatabaseFiles(folder, { current: 1, next: 0, replaced: [] });
+      Deno.writeTextFileSync(files.beginNext(), "");
       const synced = model(platform);
-      completePart(folder, 2);
+      files.completeNext(false);
       systemDisk(folder).syncFolder("");
       assertEquals(synced, ["./pairs-2.db.part", ...directories]);
     });

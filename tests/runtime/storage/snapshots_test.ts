@@ -326,14 +326,24 @@ Deno.test("a snapshot beyond the end of the log reveals lost entries", async () 
   }
 });
 
-Deno.test("a snapshot whose file name has the wrong index is corruption", async () => {
-  const disk = memoryDisk();
-  const storage = await filled(disk);
-  await make(storage, snapshotOf(12, 1, 1), "x");
-  await storage.close();
-  disk.rename(`${FOLDER}/snapshot-12-1.snap`, `${FOLDER}/snapshot-13-1.snap`);
-  const error = await refusal(disk);
-  assertEquals([error.type, error.path], ["Damaged", "data/snapshot-13-1.snap"]);
+Deno.test("a snapshot whose file name has the wrong index is ignored, and is missed if the log needs it", async () => {
+  for (const isNeeded of [false, true]) {
+    const disk = memoryDisk();
+    const storage = await filled(disk);
+    await make(storage, snapshotOf(12, 1, 1), "x");
+    if (isNeeded) storage.compact(at(12));
+    await storage.close();
+    disk.rename(`${FOLDER}/snapshot-12-1.snap`, `${FOLDER}/snapshot-13-1.snap`);
+    if (isNeeded) {
+      const error = await refusal(disk);
+      assertEquals([error.type, error.path], ["Damaged", "data/snapshot-12-1.snap"]);
+    } else {
+      const again = await open(disk);
+      assertEquals(again.found.snapshot, O.none);
+      assertStringIncludes(again.found.notices.join(), "Ignored data/snapshot-13-1.snap");
+      await again.close();
+    }
+  }
 });
 
 Deno.test("a directory with snapshots but no log is not treated as new", async () => {

@@ -14,17 +14,18 @@
 // | ---------------- | ------------------------------------------------------ | ------------------------------ |
 // | is whole         |                                                        | uses the WAL                   |
 // | is gone or short | has the result of the checkpoint, or a later one       | uses the file alone            |
-// | is gone or short | lacks that result                                      | reports corruption             |
+// | is gone          | has the generation of that result, but other pages     | reports that it cannot verify  |
+// | is gone or short | lacks that result otherwise                            | reports corruption             |
 // | is gone or short | cannot be compared, because 0.9.0 has written the mark | reports that it cannot verify  |
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { isMissing } from "../../../runtime/disk/unlinked.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { fsyncDirectory, renameFile } from "../../../runtime/platform/fsync.ts";
-import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
+import { renameFile } from "../../../runtime/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";
-import { DATABASE_HEADER_BYTES, generationIn, isLater, WalContents, withFile } from "./wal_file.ts";
+import { firstUnused, overwrite } from "./database_files.ts";
+import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater, WalContents, withFile } from "./wal_file.ts";
 
 /** Describes the last checkpoint that the store began. */
 export interface Mark {
@@ -56,9 +57,6 @@ const MAX_RESULT_PAGES = (RESULT_CHECKSUM_AT - RESULT_PAGES_AT) / 8;
 
 const NO_MARK: Mark = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };
 
-/** "SQLi" in ASCII. */
-const DATABASE_MAGIC = 0x53514c69;
-
 /**
  * Describes the result of checkpointing `wal`. SQLite writes pages in ascending order, so the last one shows whether a
  * kill or a full disk has stopped it. The others are spread evenly, because a power failure can lose any of them.
@@ -74,7 +72,7 @@ export function resultOf(wal: WalContents, generation: number): CheckpointResult
   return { generation, pages: pages ?? [] };
 }
 
-/** Durably replaces the mark of the database at `database`. It is overwritten in place, which needs no free space. */
+/** Durably replaces the mark of the database at `database`. */
 export function writeMark(database: string, mark: Mark): void {
   const bytes = new Uint8Array(MARK_BYTES);
   const view = new DataView(bytes.buffer);
@@ -88,20 +86,11 @@ export function writeMark(database: string, mark: Mark): void {
     mark.result.pages.flat().forEach((number, i) => view.setUint32(RESULT_PAGES_AT + 4 * i, number));
     view.setUint32(RESULT_CHECKSUM_AT, checksum(bytes, 4, RESULT_CHECKSUM_AT));
   }
-  const path = `${database}-mark`;
-  const isNew = isMissing(path);
-  const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
-  try {
-    fs.writeSync(file, bytes, 0, MARK_BYTES, 0);
-    fs.fsyncSync(file);
-  } finally {
-    fs.closeSync(file);
-  }
-  if (isNew) fsyncDirectory(dirname(path));
+  overwrite(`${database}-mark`, bytes);
 }
 
 /** Returns null if the mark is missing or corrupt. The next checkpoint writes it again. */
-function readMark(database: string): Mark | null {
+export function readMark(database: string): Mark | null {
   const view = withFile(`${database}-mark`, (read) => read(0, MARK_BYTES) ?? read(0, HEAD_BYTES));
   if (view === null) return null;
   const bytes = new Uint8Array(view.buffer);
@@ -136,10 +125,10 @@ export function recoverFiles(path: string): Recovered {
   const header = readHeader(path);
   const damage = damageOf(wal, mark, header);
   const usesWal = wal.bytes > 0 && damage === null;
-  if (!usesWal && !mark.isComplete) checkResult(path, header, mark, damage ?? "its WAL is missing or empty");
+  if (!usesWal && !mark.isComplete) checkResult(path, header, mark, damage);
   if (header !== null) checkSize(path, header, usesWal ? wal : null);
   if (damage === null) return { mark, wal, notice: null };
-  const kept = `${dirname(path)}/corrupt-${mark.durable}.wal`;
+  const kept = firstUnused((n) => `${dirname(path)}/corrupt-${mark.durable}${n > 1 ? `-${n}` : ""}.wal`, fs.existsSync);
   renameFile(wal.path, kept);
   return {
     mark,
@@ -159,12 +148,10 @@ function damageOf(wal: WalContents, mark: Mark, header: Header | null): string |
 }
 
 /** Throws unless the database file shows that the mark's checkpoint, or a later one, was completed. */
-function checkResult(path: string, header: Header | null, { result }: Mark, walProblem: string): void {
+function checkResult(path: string, header: Header | null, { result }: Mark, damage: string | null): void {
+  const walProblem = damage ?? "its WAL is missing or empty";
   if (result === undefined) {
-    throw new StateCorruption(
-      `The database cannot be verified: release 0.9.0 or earlier did not record the end of a checkpoint, and ${walProblem}. ` +
-        'It may be intact: see "A database that cannot be verified" in docs/reference/integrity.md.',
-    );
+    throw unverifiable(`release 0.9.0 or earlier did not record the end of a checkpoint, and ${walProblem}`);
   }
   // Each commit changes the first page, so only a checkpoint of the whole WAL writes it.
   if (header !== null && isLater(header.generation, result.generation)) return;
@@ -174,28 +161,25 @@ function checkResult(path: string, header: Header | null, { result }: Mark, walP
         const content = read((page - 1) * header.pageBytes, header.pageBytes);
         return content !== null && checksumOf(content) === expected;
       }));
-  if (!hasResult) {
-    throw new StateCorruption(`The database is corrupt: a checkpoint was blocked or interrupted, and ${walProblem}.`);
-  }
+  if (hasResult) return;
+  const problem = `a checkpoint was blocked or interrupted, and ${walProblem}`;
+  // `REINDEX` and `incremental_vacuum` move pages within a generation. The file then looks like a torn checkpoint.
+  if (damage !== null || header?.generation !== result.generation) throw corruption(problem);
+  throw unverifiable(`${problem}. Either that checkpoint is incomplete, or another program has changed the file since`);
 }
 
-interface Header {
+interface Header extends DatabaseHeader {
   readonly fileBytes: number;
-  readonly pageBytes: number;
-  readonly pageCount: number;
-  readonly generation: number;
 }
 
 /** Returns null if the file is missing, empty or not a database, which SQLite reports by itself. */
 function readHeader(path: string): Header | null {
-  return withFile(path, (read, fileBytes) => {
-    const view = read(0, DATABASE_HEADER_BYTES);
-    if (view === null && fileBytes > 0) throw corruption(`the file has only ${fileBytes} bytes`);
-    if (view?.getUint32(0) !== DATABASE_MAGIC) return null;
-    // SQLite would take it for a read-only file.
-    if (view.getUint8(18) > 2) throw corruption("its header has an unknown write version");
-    return { fileBytes, pageBytes: view.getUint16(16), pageCount: view.getUint32(28), generation: generationIn(view) };
-  });
+  const header = headerOf(path);
+  const fileBytes = withFile(path, (_, size) => size) ?? 0;
+  if (fileBytes > 0 && fileBytes < DATABASE_HEADER_BYTES) throw corruption(`the file has only ${fileBytes} bytes`);
+  // SQLite would take it for a read-only file.
+  if (header !== null && header.writeVersion > 2) throw corruption("its header has an unknown write version");
+  return header && { ...header, fileBytes };
 }
 
 /** SQLite reads the missing end of a truncated file as zeros. The file may be short only by pages that the WAL has. */
@@ -210,6 +194,13 @@ function checkSize(path: string, header: Header, wal: WalContents | null): void 
 
 function corruption(problem: string): StateCorruption {
   return new StateCorruption(`The database is corrupt: ${problem}.`);
+}
+
+function unverifiable(problem: string): StateCorruption {
+  return new StateCorruption(
+    `The database cannot be verified: ${problem}. ` +
+      'It may be intact: see "A database that cannot be verified" in docs/reference/integrity.md.',
+  );
 }
 
 function checksumOf({ buffer }: DataView): number {

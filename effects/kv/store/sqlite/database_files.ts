@@ -1,21 +1,159 @@
-// File naming for a SQLite store. SQLite does its own I/O, so the `Disk` abstraction is not used here.
+// The files of a SQLite store. SQLite does its own I/O, so the `Disk` abstraction is not used here.
 //
-// The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
-// crash leaves several databases, the highest number wins.
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+// The store uses one database, `pairs-N.db`. A restore writes `pairs-M.db.part`, with the next number that no file has,
+// and commits it by renaming. An operator may keep copies under similar names, so the store records which numbers are
+// its own, and deletes no others. `find_database.ts` decides what to open if that record is missing.
+import fs, { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import process from "node:process";
+import * as O from "fp-ts/lib/Option.js";
+import { isMissing } from "../../../runtime/disk/unlinked.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
+import { mayRead } from "../../../runtime/platform/permissions.ts";
+import { headerOf, withFile } from "./wal_file.ts";
 
 /** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
 const DISCARDED = "-discarded";
-/** A mark without its database shows that the database was lost. */
-const NAME = /^pairs-(\d+)\.db(?:-mark)?$/;
-const DATABASE_FILE = /^pairs-\d+\.db/;
+
+/** The files that make up a database. */
+const SUFFIXES = ["-wal", "-shm", "-journal", "", "-mark", DISCARDED];
+
+/**
+ * Releases up to 0.10.0 delete every file with such a name when they start. So no user keeps one, and the record cannot
+ * become outdated by a downgrade.
+ */
+const RECORD = "pairs-0.db-current";
+
+/** The record fills one sector, so that a power failure cannot tear it, and overwriting it needs no free space. */
+const RECORD_BYTES = 512;
+const MAX_RECORDED_NUMBERS = 30;
+
+export const LOCK = "lock";
+
+/** The numbers of the databases that belong to a store. */
+export interface OwnNumbers {
+  readonly current: number;
+  /** The database that a restore is building, or 0. */
+  readonly next: number;
+  /** Replaced databases that are not deleted yet. */
+  readonly replaced: readonly number[];
+}
+
+/** Returns null if the record is missing or corrupt. */
+export function readOwnNumbers(folder: string): OwnNumbers | null {
+  const view = withFile(`${folder}/${RECORD}`, (read) => read(0, RECORD_BYTES));
+  const text = view === null ? "" : new TextDecoder().decode(view).trimEnd();
+  if (!/^[1-9]\d*( \d+)+$/.test(text)) return null;
+  const [current, next, ...replaced] = text.split(" ").map(Number);
+  return { current, next, replaced };
+}
+
+/** The databases of a locked directory, from the start of a store until it closes. */
+export class DatabaseFiles {
+  readonly #folder: string;
+  #own: OwnNumbers;
+  /** Whether the record on disk is up to date, and no replaced database is left. */
+  #isSettled = false;
+
+  constructor(folder: string, own: OwnNumbers) {
+    this.#folder = folder;
+    this.#own = own;
+  }
+
+  get path(): string {
+    return databasePath(this.#folder, this.#own.current);
+  }
+
+  get isDiscarded(): boolean {
+    return isDiscarded(this.#folder, this.#own.current);
+  }
+
+  /** Chooses the number of a new database, and returns the path at which to build it. */
+  beginNext(): string {
+    this.abandonNext();
+    this.#record({ ...this.#own, next: freeNumber(this.#folder, this.#own.current + 1) });
+    return partPath(this.#folder, this.#own.next);
+  }
+
+  /** Commits the new database by renaming it. `marksDiscarded` is for the replacement of a deleted state. */
+  completeNext(marksDiscarded: boolean): void {
+    const part = partPath(this.#folder, this.#own.next);
+    fsyncFile(part);
+    // Another program may have taken the name meanwhile.
+    if (isTaken(this.#folder, this.#own.next)) {
+      this.#record({ ...this.#own, next: freeNumber(this.#folder, this.#own.next) });
+    }
+    const path = databasePath(this.#folder, this.#own.next);
+    if (marksDiscarded) {
+      withSpareFiles(() => createFile(path + DISCARDED));
+      fsyncDirectory(this.#folder);
+    }
+    renameFile(part, path);
+    fsyncDirectory(this.#folder);
+  }
+
+  /** Deletes what is left of a restore that was not committed. */
+  abandonNext(): void {
+    const { next } = this.#own;
+    const part = partPath(this.#folder, next);
+    // A copy of a database that has been opened is in WAL mode, and a partial one never is.
+    if (next > 0 && !isMissing(part) && !headerOf(part)?.isInWalMode) {
+      for (const path of [databasePath(this.#folder, next) + DISCARDED, part]) remove(path);
+    }
+    this.#own = { ...this.#own, next: 0 };
+    this.#isSettled = false;
+  }
+
+  /** Makes the completed database the current one, or else a new one. Call before opening it. */
+  advance(): void {
+    const { current, next, replaced } = this.#own;
+    const number = next || freeNumber(this.#folder, current + 1);
+    this.#record({ current: number, next: 0, replaced: [...replaced, current] });
+  }
+
+  /** Renames a corrupt or diverged database to `corrupt.db`, and returns that path. Earlier ones are kept and numbered. */
+  quarantine(): string {
+    const kept = quarantinedPath(this.#folder);
+    createFile(this.path); // Even if the database is missing, the next start must see that it was lost.
+    const isUsed = (path: string): boolean => existsSync(path) || existsSync(`${path}-wal`);
+    if (isUsed(kept)) renameDatabase(kept, firstUnused((n) => `${this.#folder}/corrupt-${n}.db`, isUsed));
+    renameDatabase(this.path, kept);
+    return kept;
+  }
+
+  /**
+   * Records the current database, and deletes the replaced ones. Call only once the current one has proved usable. What
+   * fails here is tried again by the next call, because the store works without it.
+   */
+  settle(): void {
+    if (!this.#isSettled) this.#removeReplaced(() => true);
+  }
+
+  /** Deletes what is left of the databases that were renamed, so that an operator can put one back under its name. */
+  forgetRenamed(): void {
+    this.#removeReplaced((number) => isMissing(databasePath(this.#folder, number)));
+  }
+
+  #removeReplaced(mayRemove: (number: number) => boolean): void {
+    const replaced = this.#own.replaced.filter((number) =>
+      !(mayRemove(number) && removeDatabase(this.#folder, number))
+    );
+    this.#own = { ...this.#own, replaced };
+    this.#isSettled = O.isSome(O.tryCatch(() => this.#record(this.#own))) && replaced.length === 0;
+  }
+
+  #record(own: OwnNumbers): void {
+    const text = [own.current, own.next, ...own.replaced].slice(0, MAX_RECORDED_NUMBERS).join(" ");
+    overwrite(`${this.#folder}/${RECORD}`, new TextEncoder().encode(`${text.padEnd(RECORD_BYTES - 1)}\n`));
+    [this.#own, this.#isSettled] = [own, false];
+  }
+}
 
 /** Durably creates `folder` with owner-only permissions, unless it exists. */
 export function makeFolder(folder: string): void {
-  if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) fsyncDirectory(`${folder}/..`);
+  const isCreated = mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined;
+  if (isCreated && mayRead(`${folder}/..`)) fsyncDirectory(`${folder}/..`);
 }
 
 /**
@@ -24,6 +162,19 @@ export function makeFolder(folder: string): void {
  */
 export function createFile(path: string): void {
   if (!existsSync(path)) closeSync(openSync(path, "a", 0o600));
+}
+
+/** Durably writes a small file in place, which needs no free space once the file exists. */
+export function overwrite(path: string, bytes: Uint8Array): void {
+  const isNew = isMissing(path);
+  const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
+  try {
+    fs.writeSync(file, bytes, 0, bytes.length, 0);
+    fs.fsyncSync(file);
+  } finally {
+    fs.closeSync(file);
+  }
+  if (isNew) fsyncDirectory(dirname(path));
 }
 
 /** Throws the operating system's error if `folder` is not writable. SQLite's own error omits the cause. */
@@ -36,78 +187,57 @@ export function checkWritable(folder: string): void {
   }
 }
 
-/** The number of the newest database in `folder`, or 1 if there is none. */
-export function newestDatabase(folder: string): number {
-  // A SQLite client that is given a wrong number creates an empty file, which must not replace the database.
-  const isStray = (name: string): boolean => name.endsWith(".db") && statSync(`${folder}/${name}`).size === 0;
-  const numbers = readdirSync(folder).map((name) =>
-    NAME.test(name) && !isStray(name) ? Number(NAME.exec(name)?.[1]) : 0
-  );
-  return Math.max(1, ...numbers);
-}
-
 export function databasePath(folder: string, number: number): string {
   return `${folder}/pairs-${number}.db`;
 }
 
-/** The temporary path of a database that is being restored. */
-export function partPath(folder: string, number: number): string {
-  return `${databasePath(folder, number)}.part`;
-}
-
-/** Removes all database files, including partial ones, except those of database number `kept`. */
-export function removeOthers(folder: string, kept: number): void {
-  const name = `pairs-${kept}.db`;
-  for (const file of withSpareFiles(() => readdirSync(folder))) {
-    const isKept = ["", "-wal", "-shm", "-mark", DISCARDED].some((suffix) => file === name + suffix);
-    if (DATABASE_FILE.test(file) && !isKept) remove(`${folder}/${file}`);
-  }
-}
-
-/** Fsyncs a restored database and renames it into place. */
-export function completePart(folder: string, number: number): void {
-  fsyncFile(partPath(folder, number));
-  renameFile(partPath(folder, number), databasePath(folder, number));
-  fsyncDirectory(folder);
-}
-
-function remove(path: string): void {
-  try {
-    rmSync(path, { force: true });
-  } catch {
-    // Windows cannot delete an open file. The next call removes it.
-  }
-}
-
-/** Renames a corrupt or diverged database to `corrupt.db`, and returns that path. Earlier ones are kept and numbered. */
-export function quarantine(folder: string, number: number): string {
-  const [path, kept] = [databasePath(folder, number), quarantinedPath(folder)];
-  let earlier = 1;
-  while (existsSync(`${folder}/corrupt-${earlier}.db`)) earlier++;
-  createFile(path); // Even if the database is missing, the next start must see that it was lost.
-  if (existsSync(kept)) renameDatabase(kept, `${folder}/corrupt-${earlier}.db`);
-  renameDatabase(path, kept);
-  return kept;
-}
-
-function renameDatabase(from: string, to: string): void {
-  renameFile(from, to);
-  if (existsSync(`${from}-wal`)) renameFile(`${from}-wal`, `${to}-wal`);
+export function isDiscarded(folder: string, number: number): boolean {
+  return existsSync(databasePath(folder, number) + DISCARDED);
 }
 
 export function quarantinedPath(folder: string): string {
   return `${folder}/corrupt.db`;
 }
 
-export function hasQuarantined(folder: string): boolean {
-  return existsSync(quarantinedPath(folder));
+/** The first of the paths for the numbers from 1 that is not in use. */
+export function firstUnused(pathOf: (number: number) => string, isUsed: (path: string) => boolean): string {
+  let number = 1;
+  while (isUsed(pathOf(number))) number++;
+  return pathOf(number);
 }
 
-export function markDiscarded(folder: string, number: number): void {
-  withSpareFiles(() => createFile(databasePath(folder, number) + DISCARDED));
-  fsyncDirectory(folder);
+/** The first number from `from` on for which SQLite would find no existing file. */
+export function freeNumber(folder: string, from: number): number {
+  let number = from;
+  while (isTaken(folder, number) || !isMissing(partPath(folder, number))) number++;
+  return number;
 }
 
-export function isDiscarded(folder: string, number: number): boolean {
-  return existsSync(databasePath(folder, number) + DISCARDED);
+/** Deletes a closed store. Files that are not its own stay, and so does the directory if there are any. */
+export function removeStore(folder: string, own: OwnNumbers): void {
+  new DatabaseFiles(folder, own).abandonNext();
+  for (const number of [...own.replaced, own.current]) removeDatabase(folder, number);
+  for (const name of [RECORD, LOCK]) remove(`${folder}/${name}`);
+  O.tryCatch(() => fs.rmdirSync(folder));
+}
+
+function partPath(folder: string, number: number): string {
+  return `${databasePath(folder, number)}.part`;
+}
+
+function isTaken(folder: string, number: number): boolean {
+  return SUFFIXES.some((suffix) => !isMissing(databasePath(folder, number) + suffix));
+}
+
+function removeDatabase(folder: string, number: number): boolean {
+  return SUFFIXES.every((suffix) => remove(databasePath(folder, number) + suffix));
+}
+
+/** Returns false if the file remains. Windows cannot delete an open file. */
+function remove(path: string): boolean {
+  return O.isSome(O.tryCatch(() => rmSync(path, { force: true })));
+}
+
+function renameDatabase(from: string, to: string): void {
+  for (const suffix of ["", "-wal"]) if (existsSync(from + suffix)) renameFile(from + suffix, to + suffix);
 }

@@ -48,6 +48,8 @@ const SCHEMA = [
   "CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID",
 ];
 
+export const TABLE_COUNT: number = SCHEMA.length;
+
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 

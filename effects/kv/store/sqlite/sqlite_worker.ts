@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
@@ -19,21 +20,8 @@ import { isInstance } from "../../../runtime/realm.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";
 import { StoreFailure } from "../store.ts";
 import { free } from "./blob.ts";
-import {
-  checkWritable,
-  completePart,
-  createFile,
-  databasePath,
-  hasQuarantined,
-  isDiscarded,
-  makeFolder,
-  markDiscarded,
-  newestDatabase,
-  partPath,
-  quarantine,
-  quarantinedPath,
-  removeOthers,
-} from "./database_files.ts";
+import { checkWritable, createFile, DatabaseFiles, LOCK, makeFolder, quarantinedPath } from "./database_files.ts";
+import { findDatabase } from "./find_database.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { storeError } from "./row_checksum.ts";
 import { connect, createTables, Tables } from "./schema.ts";
@@ -50,7 +38,9 @@ class DatabaseWorker {
   #folder = "";
   #cacheBytes = 0;
   #lock: DatabaseSync | null = null;
-  #number = 1;
+  #files: DatabaseFiles | null = null;
+  /** Whether a node is starting on this store, and may yet find that the database does not match its log. */
+  #isNodeStarting = false;
   #database: WritingConnection | null = null;
   #staged: Bytes[] = [];
   #loader: SnapshotLoader | null = null;
@@ -67,6 +57,7 @@ class DatabaseWorker {
       case "Stage":
         return void this.#staged.push(request.block);
       case "Commit":
+        this.#settleFiles();
         return this.#withStaged((blocks) => this.#writer.commit(blocks, request)) ? this.#writer.status : null;
       case "WritePending":
         return this.#writer.writePending() ? this.#writer.status : null;
@@ -94,10 +85,12 @@ class DatabaseWorker {
       case "AbandonLoad":
         return this.#abandonLoad();
       case "MarkDiscarded":
-        this.#activeLoader(); // Files of the next database are kept only during a load.
-        return markDiscarded(this.#folder, this.#number + 1);
+        return void (this.#activeLoader().isDiscarded = true);
+      case "Start":
+        this.#isNodeStarting = request.phase === "begun";
+        return this.#settleFiles();
       case "RemoveReplaced":
-        return this.#removeReplaced();
+        return this.#settleFiles();
       case "Close":
         return this.#close(request.checkpoint);
     }
@@ -116,29 +109,39 @@ class DatabaseWorker {
     this.#cacheBytes = request.cacheBytes;
     this.#lock = lockFolder(request.folder);
     try {
-      const opened = this.#open(newestDatabase(request.folder));
-      return this.#writer.hasChecksums ? opened : this.#convert(opened);
+      const { isOnlyOne, isRestored, unused, ...own } = findDatabase(request.folder);
+      const files = this.#files = new DatabaseFiles(request.folder, own);
+      if (isRestored) files.advance();
+      else files.abandonNext();
+      const opened = this.#open();
+      if (isOnlyOne) files.settle(); // Only the record is left to write.
+      const usable = this.#writer.hasChecksums ? opened : this.#convert(opened);
+      const notices = unused.map((path) =>
+        `The store uses ${usable.path}. It does not need ${path}, and leaves it alone.`
+      );
+      return { ...usable, notices: [...usable.notices, ...notices] };
     } catch (error) {
-      if (!request.quarantine || !(storeError(error) instanceof StateCorruption)) {
+      if (!request.quarantine || this.#files === null || !(storeError(error) instanceof StateCorruption)) {
         const limit = spaceLimitOf(error, { directory: this.#folder });
         this.#close(false); // Terminating the worker would release the lock only much later.
         throw limit === null ? error : new StoreFailure(`${NO_SPACE[limit]}.`);
       }
       this.#abandonLoad();
       this.#closeDatabase();
-      const renaming = `${this.#path} was renamed to ${quarantine(this.#folder, this.#number)}.`;
-      return { ...this.#open(this.#number + 1), notices: [`${storeError(error).message} ${renaming}`] };
+      const renaming = `${this.#path} was renamed to ${this.#files.quarantine()}.`;
+      this.#files.advance();
+      const opened = this.#open();
+      this.#files.forgetRenamed();
+      return { ...opened, notices: [`${storeError(error).message} ${renaming}`] };
     }
   }
 
-  #open(number: number): Opened {
-    this.#number = number;
+  #open(): Opened {
     this.#database = new WritingConnection(this.#path, this.#cacheBytes);
     const [records, status] = [this.#database.records(), this.#database.status];
     fsyncDirectory(this.#folder); // SQLite does not sync the directory of a new database.
-    removeOthers(this.#folder, number);
-    const wasDiscarded = status.applied === 0 && isDiscarded(this.#folder, number);
-    const wasCorrupt = wasDiscarded || (status.applied === 0 && hasQuarantined(this.#folder));
+    const wasDiscarded = status.applied === 0 && this.#ownFiles.isDiscarded;
+    const wasCorrupt = wasDiscarded || (status.applied === 0 && existsSync(quarantinedPath(this.#folder)));
     const wasRenamed = `An earlier start or repair has renamed the database to ${quarantinedPath(this.#folder)}.`;
     const notice = wasDiscarded ? WAS_DISCARDED : wasCorrupt ? wasRenamed : this.#database.notice;
     return { path: this.#path, records, status, wasCorrupt, notices: notice === null ? [] : [notice] };
@@ -173,16 +176,16 @@ class DatabaseWorker {
     const pinned = this.#snapshots.get(snapshot);
     pinned?.close();
     this.#snapshots.delete(snapshot);
-    if (pinned !== undefined && pinned.path !== this.#path) this.#removeReplaced();
+    if (pinned !== undefined && pinned.path !== this.#path) this.#settleFiles();
   }
 
-  #removeReplaced(): void {
-    // A running load must keep its partial database, and cleans up when it ends.
-    if (this.#loader === null && this.#database !== null) removeOthers(this.#folder, this.#number);
+  /** Call when the store is in use. Opening it alone does not show that the replaced databases can go. */
+  #settleFiles(): void {
+    if (!this.#isNodeStarting && this.#database !== null) this.#files?.settle();
   }
 
   #activeLoader(): SnapshotLoader {
-    return this.#loader ??= new SnapshotLoader(this.#folder, this.#number + 1);
+    return this.#loader ??= new SnapshotLoader(this.#ownFiles);
   }
 
   #endLoad(at: Restored): Opened {
@@ -190,11 +193,12 @@ class DatabaseWorker {
     this.#loader = null;
     this.#closeDatabase();
     try {
-      if (at.isRepair) quarantine(this.#folder, this.#number);
+      if (at.isRepair) this.#ownFiles.quarantine();
     } catch {
       // Windows cannot rename a file that a snapshot is still reading. The repair itself is complete.
     }
-    return this.#open(this.#number + 1);
+    this.#ownFiles.advance();
+    return this.#open();
   }
 
   #abandonLoad(): void {
@@ -224,8 +228,13 @@ class DatabaseWorker {
     return this.#database;
   }
 
+  get #ownFiles(): DatabaseFiles {
+    if (this.#files === null) throw new Error("no directory is open");
+    return this.#files;
+  }
+
   get #path(): string {
-    return databasePath(this.#folder, this.#number);
+    return this.#ownFiles.path;
   }
 }
 
@@ -269,16 +278,16 @@ function lockFolder(folder: string): DatabaseSync {
   try {
     makeFolder(folder);
     checkWritable(folder);
-    createFile(`${folder}/lock`);
+    createFile(`${folder}/${LOCK}`);
   } catch (error) {
     throw refused(withAccessAdvice(describeFileError(error), error, folder));
   }
   let lock: DatabaseSync;
   try {
-    lock = new DatabaseSync(`${folder}/lock`);
+    lock = new DatabaseSync(`${folder}/${LOCK}`);
   } catch (error) {
     // SQLite omits the cause, and opening the file to find it out could release this process's own lock.
-    throw refused(`${reasonOf(error)}. The usual cause is a missing permission: ${accessAdvice(`${folder}/lock`)}`);
+    throw refused(`${reasonOf(error)}. The usual cause is a missing permission: ${accessAdvice(`${folder}/${LOCK}`)}`);
   }
   try {
     lock.exec(`PRAGMA busy_timeout = ${LOCK_TIMEOUT_MS}; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE`);
@@ -337,18 +346,16 @@ function* chunksOf(pages: Iterable<Page>): Generator<Uint8Array<ArrayBuffer>, vo
 
 /** Builds a new database from a snapshot under a temporary name, so a crash leaves the old one in place. */
 class SnapshotLoader {
-  readonly #folder: string;
-  readonly #number: number;
+  /** Whether the new database replaces a state that is deleted to make room. */
+  isDiscarded = false;
+  readonly #files: DatabaseFiles;
   readonly #database: DatabaseSync;
   readonly #tables: Tables;
   readonly #decoder = new SnapshotDecoder((family, key, value) => this.#tables.families[family].set(key, value));
 
-  /** Starts building `pairs-<number>.db` in `folder`. */
-  constructor(folder: string, number: number) {
-    this.#folder = folder;
-    this.#number = number;
-    removeOthers(folder, number - 1);
-    this.#database = connect(partPath(folder, number), 2 << 10, (database) => {
+  constructor(files: DatabaseFiles) {
+    this.#files = files;
+    this.#database = connect(files.beginNext(), 2 << 10, (database) => {
       // A partial database is never read, so one fsync at the end is enough.
       database.exec("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;");
       createTables(database);
@@ -368,12 +375,12 @@ class SnapshotLoader {
     this.#decoder.end();
     this.#tables.commit(index, records);
     this.#database.close();
-    completePart(this.#folder, this.#number);
+    this.#files.completeNext(this.isDiscarded);
   }
 
   abandon(): void {
     this.#database.close();
-    removeOthers(this.#folder, this.#number - 1);
+    this.#files.abandonNext();
   }
 }
 

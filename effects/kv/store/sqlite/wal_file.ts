@@ -9,6 +9,26 @@ const FRAME_HEADER_BYTES = 24;
 /** The part of a database's first page that holds its size and its generation. */
 export const DATABASE_HEADER_BYTES = 64;
 
+/** "SQLi" in ASCII. */
+const DATABASE_MAGIC = 0x53514c69;
+
+export interface DatabaseHeader {
+  readonly pageBytes: number;
+  readonly pageCount: number;
+  readonly generation: number;
+  /** 1 with a rollback journal, and 2 with a WAL. */
+  readonly writeVersion: number;
+  readonly isInWalMode: boolean;
+}
+
+/** Returns null if the file is missing, too short or not a database. */
+export function headerOf(path: string): DatabaseHeader | null {
+  const view = withFile(path, (read) => read(0, DATABASE_HEADER_BYTES));
+  if (view?.getUint32(0) !== DATABASE_MAGIC) return null;
+  const [pageBytes, writeVersion, pageCount] = [view.getUint16(16), view.getUint8(18), view.getUint32(28)];
+  return { pageBytes, pageCount, generation: generationIn(view), writeVersion, isInWalMode: writeVersion === 2 };
+}
+
 /**
  * The generation of the database whose first page starts at offset `at`. It rises with every commit: the store counts
  * its own in `user_version`, and SQLite counts the others that can move rows, such as `VACUUM`, in `schema_version`.

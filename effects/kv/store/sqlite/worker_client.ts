@@ -1,8 +1,10 @@
 // The main thread's handle on the SQLite worker, which starts from a file, a registry or a bundle.
 import { existsSync } from "node:fs";
 import process from "node:process";
+import { fileURLToPath } from "node:url";
 import { type Transferable, Worker } from "node:worker_threads";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { mayRead } from "../../../runtime/platform/permissions.ts";
 import { StoreFailure } from "../store.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.
 import { MODULE_URL, serveAt } from "./sqlite_worker.ts";
@@ -58,7 +60,7 @@ const BUNDLED_WORKER = "sqlite_worker.js";
 
 /** Starts serving database requests on `port`. Returns a function that terminates the worker. */
 function startWorker(port: MessagePort, onError: (error: Error) => void): () => void {
-  const url = workerUrl(MODULE_URL, existsSync);
+  const url = workerUrl(MODULE_URL, (url) => mayRead(fileURLToPath(url)) && existsSync(url));
   if (url === null) {
     process.emitWarning(
       "RaftKV runs SQLite on the main thread, which increases latency, because this bundle has no worker. " +
@@ -71,6 +73,8 @@ function startWorker(port: MessagePort, onError: (error: Error) => void): () => 
     };
   }
   const worker = new Worker(url, {
+    // By default, a worker gets a copy of the environment, for which Deno would prompt. This worker does not use it.
+    env: {},
     workerData: { raftkvPort: port },
     transferList: [port as Transferable & MessagePort], // Node's types do not accept the web's MessagePort.
   });

@@ -1,9 +1,10 @@
 // The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
+import type { StartPhase } from "../../../runtime/node/contract/start_phase.ts";
 import type { Restored, SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 
-/** Locks a directory and opens its newest database. */
+/** Locks a directory and opens its database. */
 export interface Open {
   readonly type: "Open";
   readonly folder: string;
@@ -45,6 +46,7 @@ export type WorkerRequest =
   | { readonly type: "AbandonLoad" }
   /** Records that the next database replaces a state that was deleted to make room. */
   | { readonly type: "MarkDiscarded" }
+  | { readonly type: "Start"; readonly phase: StartPhase }
   /** Deletes replaced databases. Windows cannot do so until their last connection is closed. */
   | { readonly type: "RemoveReplaced" }
   /** With `checkpoint`, the mark records a last checkpoint. SQLite makes one in any case, if it can. */

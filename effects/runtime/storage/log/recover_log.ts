@@ -19,6 +19,7 @@ import type { StorageError } from "../storage.ts";
 import { LogMetadata } from "./log_metadata.ts";
 import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./record.ts";
 import { fingerprint, readParts } from "./record_parts.ts";
+import { findSegments, segmentKind, type SegmentList } from "./list_segments.ts";
 import { Replay } from "./replay_records.ts";
 import {
   endOfData,
@@ -28,7 +29,6 @@ import {
   readSegmentStart,
   type SegmentHead,
   segmentName,
-  sequenceOf,
   writeSegmentFooter,
 } from "./segment.ts";
 
@@ -53,7 +53,7 @@ export interface RecoveredLog {
 
 /** Reads the log in `folder`. Returns none if no log was ever durably created. */
 export function recoverLog(folder: Folder): Either<StorageError, Option<RecoveredLog>> {
-  const { sequences, earlier } = listSegments(folder);
+  const { sequences, earlier, strays } = listSegments(folder);
   const read = readSegments(folder, sequences);
   if (E.isLeft(read)) return read;
   const { replay, segments, beyond, synced } = read.right;
@@ -64,31 +64,33 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   const log = replay.finish();
   if (O.isNone(log)) return E.left(missing(folder, sequences[0] - 1));
 
+  const owner = fingerprint(replay.owner);
+  const isDisposable = (name: string): boolean => ["own", "blank"].includes(segmentKind(folder, name, owner));
+  const [obsolete, unsynced] = [
+    earlier.filter(isDisposable),
+    beyond.filter(({ sequence }) => isDisposable(segmentName(sequence))),
+  ];
+
   return E.right(O.some({
     replay,
     log: log.value,
     segments,
     current,
     synced,
-    obsolete: earlier,
-    beyond: beyond.map(({ sequence }) => segmentName(sequence)).reverse(),
+    obsolete,
+    beyond: unsynced.map(({ sequence }) => segmentName(sequence)).reverse(),
     notices: [
-      ...earlier.map((name) => `Removed the obsolete segment ${folder.show(name)}.`),
+      ...obsolete.map((name) => `Removed the obsolete segment ${folder.show(name)}.`),
       ...tornWriteNotices(folder, current),
-      ...beyond.flatMap((segment) => unsyncedSegmentNotices(folder, segment)),
+      ...unsynced.flatMap((segment) => unsyncedSegmentNotices(folder, segment)),
+      ...strays.map((name) => `Ignored ${folder.show(name)}: it is not a segment of this log.`),
     ],
   }));
 }
 
-/** Returns the log's segment numbers, and the names of `earlier` segments that no longer belong to it. */
-export function listSegments(
-  folder: Folder,
-): { readonly sequences: readonly number[]; readonly earlier: readonly string[] } {
-  const found = folder.list().map(sequenceOf).filter((sequence) => sequence > 0);
-  // A crash can reorder deletions. Segments before a gap in the numbering were already due for deletion.
-  let first = found.length - 1;
-  while (first > 0 && found[first - 1] === found[first] - 1) first--;
-  return { sequences: found.slice(first), earlier: found.slice(0, first).map(segmentName) };
+/** Finds the segments of the log whose owner the sync mark names. */
+export function listSegments(folder: Folder): SegmentList {
+  return findSegments(folder, fingerprint(readSyncMark(folder)?.metadata.owner ?? O.none));
 }
 
 /** Whether a segment's valid records are followed by one that cannot be explained as a torn write. */
@@ -313,7 +315,7 @@ function clear(file: DiskFile, from: number, to: number): void {
 // The mark is fsynced only on close, so it adds no disk latency. A power failure can leave it stale or invalid, but
 // never ahead of the log.
 
-const NAME = "synced";
+export const SYNC_MARK = "synced";
 const VERSION = 1;
 
 export interface SyncMark {
@@ -325,8 +327,8 @@ export interface SyncMark {
 }
 
 /** Returns null if the mark is missing, torn or corrupt. */
-export function readSyncMark(folder: Folder): SyncMark | null {
-  const record = folder.list().includes(NAME) ? recordAt(contentOf(folder.open(NAME)), 0) : null;
+export function readSyncMark(folder: Folder, name: string = SYNC_MARK): SyncMark | null {
+  const record = folder.list().includes(name) ? recordAt(contentOf(folder.open(name)), 0) : null;
   if (record === null || record.parts[0] !== VERSION) return null;
   const reader = new Reader(record.parts, 1);
   const metadata = new LogMetadata();
@@ -363,7 +365,7 @@ export class SyncMarkWriter {
   write(): void {
     if (this.#prepared === null) return;
     if (this.#file === null) {
-      this.#file = this.#folder.create(NAME);
+      this.#file = this.#folder.create(SYNC_MARK);
       this.#folder.sync();
     }
     try {

@@ -5,6 +5,7 @@ import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
 import { isDiskFull, type StorageHealth } from "../health.ts";
+import { segmentKind } from "./list_segments.ts";
 import { beginRecord, sealRecord } from "./record.ts";
 import {
   SEGMENT_HEADER,
@@ -278,10 +279,12 @@ export class Segments {
 
 /** Durably creates the first segment, after removing the leftovers of an interrupted attempt. */
 export async function createLog(folder: Folder, maxBytes: number): Promise<CurrentSegment> {
-  for (const name of folder.list()) if (sequenceOf(name) > 0) folder.remove(name);
+  for (const name of folder.list()) {
+    if (sequenceOf(name) > 0 && ["own", "blank"].includes(segmentKind(folder, name))) folder.remove(name);
+  }
   const sequence = 1;
   const size = segmentSize(sequence, maxBytes);
-  const file = folder.create(segmentName(sequence));
+  const file = createSegment(folder, sequence);
   try {
     file.write(new Uint8Array(size), 0);
     await file.sync();
@@ -299,6 +302,13 @@ export async function createLog(folder: Folder, maxBytes: number): Promise<Curre
     file.close();
     throw error;
   }
+}
+
+/** Numbers must be consecutive, so a stray file with this one has to move. An empty file may be from a failed attempt. */
+function createSegment(folder: Folder, sequence: number): DiskFile {
+  const name = segmentName(sequence);
+  if (folder.list().includes(name) && folder.head(name, 1).length > 0) folder.vacate(name);
+  return folder.create(name);
 }
 
 /** A segment that is no longer appended to. */
@@ -363,7 +373,7 @@ class NextSegment {
 
   constructor(folder: Folder, health: StorageHealth, readonly sequence: number, readonly size: number) {
     this.#health = health;
-    this.file = folder.create(segmentName(sequence));
+    this.file = createSegment(folder, sequence);
     try {
       folder.sync();
     } catch (error) {

@@ -18,7 +18,7 @@ import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts
 import { decode, Reader } from "../../wire/reader.ts";
 import { readSnapshot, writeSnapshot } from "../../wire/snapshot.ts";
 import type { Writer } from "../../wire/writer.ts";
-import { frameChecksum, readFileHeader, writeFileHeader } from "../file_header.ts";
+import { frameChecksum, hasMagic, readFileHeader, writeFileHeader } from "../file_header.ts";
 import type { Folder } from "../folder.ts";
 import { damaged, isCorruption } from "../health.ts";
 import { type StorageError, StorageFailure } from "../storage.ts";
@@ -157,13 +157,30 @@ export function incomingName(from: NodeId, { index, term }: EntryId, size: numbe
 
 /** Parses a file name. Returns null if the file is not a snapshot. */
 export function snapshotName(name: string): SnapshotName | null {
-  const complete = /^(snapshot|received)-(\d+)-(\d+)\.snap$/.exec(name);
+  const complete = /^(snapshot|received)-(0|[1-9]\d*)-(0|[1-9]\d*)\.snap$/.exec(name);
   if (complete !== null) {
     const at = { index: Number(complete[2]), term: Number(complete[3]) };
     return { type: complete[1] === "snapshot" ? "Made" : "Received", at };
   }
   if (/^making-\d+\.part$/.test(name)) return { type: "Making" };
   return /^incoming-\d+-\d+-\d+-\d+\.part$/.test(name) ? { type: "Incoming" } : null;
+}
+
+/**
+ * Whether a file with the name of the snapshot `at` is someone else's: it holds another snapshot, as a copy does, or has
+ * neither the start nor the end of any. A blank file counts as our own, corrupt one if the log has the entry `at`.
+ */
+export function isStraySnapshot(folder: Folder, name: string, at: EntryId, isInLog: boolean): boolean {
+  const file = folder.open(name);
+  try {
+    const head = readAt(file, 0, Math.min(file.size(), MAX_FRAME_BYTES));
+    const header = readSnapshotHeader(head);
+    if (header.type === "Header") return header.snapshot.index !== at.index || header.snapshot.term !== at.term;
+    const hasEnd = E.isRight(readSnapshotEnd(readAt(file, Math.max(file.size() - SNAPSHOT_END, 0), SNAPSHOT_END)));
+    return !hasMagic(head, "snapshot") && !hasEnd && !(isInLog && head.every((byte) => byte === 0));
+  } finally {
+    file.close();
+  }
 }
 
 /** Yields to the event loop. */

@@ -12,6 +12,7 @@ import { isCorruption, type StorageHealth } from "../health.ts";
 import {
   completeName,
   incomingName,
+  isStraySnapshot,
   MAX_CHUNK_BYTES,
   NO_CHUNKS,
   partialSnapshotName,
@@ -78,6 +79,9 @@ export class StoredSnapshots {
     const here = this.#all.get(key(file.snapshot));
     if (type === "Received" && here?.name === completeName("Made", { index, term })) return this.#remove(file.name);
     this.health.attempt(() => {
+      const mayReplace = (): boolean =>
+        type !== "Replaced" && (here?.name === name || !isStraySnapshot(this.folder, name, file.snapshot, false));
+      if (this.folder.list().includes(name) && !mayReplace()) this.folder.vacate(name);
       this.folder.rename(file.name, name);
       this.folder.sync();
     });
