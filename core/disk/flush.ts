@@ -16,11 +16,16 @@ export interface FlushSize {
 /** Even a transaction with one small row writes the pages above it, and the store's own facts. */
 const TRANSACTION_BYTES = 128 << 10;
 
-/** The copy does not fill all of its pages. */
+/** The size of the parts in which the copy is stored, before compression. A larger row gets a part of its own. */
+export const PART_BYTES = 64 << 10;
+
+/** The parts do not fill all of their pages. */
 const COPY_SLACK_SHARE = 1 / 8;
 
 export function roomToFlush({ copyBytes, growthBytes, stepBytes }: FlushSize): number {
-  return copyBytes + Math.max(stepBytes, growthBytes, copyBytes * COPY_SLACK_SHARE) + TRANSACTION_BYTES;
+  // A part passes through the write-ahead log while the others are already stored.
+  const copyingBytes = Math.min(copyBytes, copyBytes * COPY_SLACK_SHARE + PART_BYTES);
+  return copyBytes + Math.max(copyingBytes, stepBytes, growthBytes) + TRANSACTION_BYTES;
 }
 
 /** The room for rows of which only the total size is known. At worst, they are one row that cannot be compressed. */

@@ -41,6 +41,9 @@ function limits(free: number, earlier = free, now = 0) {
   return requestLimits(volume(free), withMeasurement(history, volume(free), now), now);
 }
 
+const flushFits = (size: object) =>
+  roomToFlush({ copyBytes: 0, stepBytes: 0, growthBytes: 0, ...size }) <= 2 * MIB + 131_072;
+
 const discards = (changes: object, third: Member = {}) =>
   discardsState(
     { from: 2, index: 10, lastIndex: 9, missingBytes: 1, ...changes },
@@ -66,15 +69,9 @@ const LIMITS: Readonly<Record<string, readonly [max: number, holds: (n: number) 
   "a large delete needs room for its entry and its flush": [100_000, (n) => fits(431_072, "keys", n)],
   "its entry may use the headroom": [150_000, (n) => deleteFits(volume(431_072), MIB, 0, n)],
   "it may count on borrowed space": [100_000, (n) => deleteFits(volume(0), 0, 431_072, n)],
-  "a flush needs room for its copy and its largest row": [
-    2_000,
-    (n) => roomToFlush({ copyBytes: 8_000, stepBytes: n, growthBytes: 0 }) <= 141_072,
-  ],
-  "or for its growth": [2_000, (n) => roomToFlush({ copyBytes: 8_000, stepBytes: 0, growthBytes: n }) <= 141_072],
-  "or for the slack of its copy": [
-    8_000,
-    (n) => roomToFlush({ copyBytes: n, stepBytes: 0, growthBytes: 0 }) <= 140_072,
-  ],
+  "a flush needs room for its copy and its largest row": [MIB, (n) => flushFits({ copyBytes: MIB, stepBytes: n })],
+  "or for its growth": [MIB, (n) => flushFits({ copyBytes: MIB, growthBytes: n })],
+  "or for the slack of its copy and one part": [1_805_880, (n) => flushFits({ copyBytes: n })],
   "a request may always rewrite 32 KiB": [32_768, (n) => n <= limits(0).writeBytes],
   "it keeps 256 KiB for five seconds": [4_999, (n) => limits(0, MIB, n).writeBytes === 262_144],
   "scripts keep their small growth as long": [4_999, (n) => limits(0, 201, n).smallGrowthBytes > 0],

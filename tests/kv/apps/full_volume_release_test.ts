@@ -118,7 +118,7 @@ for (let seed = 1; seed <= times(4, 1); seed++) {
 /** Lets another file take all but `kib` of the volume. The node first gives up its old log, which would return space. */
 async function leaveFree(redis: Redis, shell: SmallVolumes["shell"], kib: number): Promise<void> {
   await redis.call("raft", "snapshot");
-  for (const free of [3_500, kib, kib]) {
+  for (const free of [2_000, kib, kib]) {
     const size = `$(($(stat -c %s other) / 1024 + $(df --output=avail . | tail -1) - ${free}))K`;
     await shell(1, `touch other && size=${size} && fallocate -l $size other && truncate -s $size other`);
     await send(redis, [["set", "probe", "1"]]);
@@ -127,16 +127,17 @@ async function leaveFree(redis: Redis, shell: SmallVolumes["shell"], kib: number
 }
 
 test("requests that each rewrite as much as they may are all applied, although they arrive together", () =>
-  withSmallVolumes(1, 40, async ({ cluster, shell }) => {
+  withSmallVolumes(1, VOLUME_MIB, async ({ cluster, shell }) => {
     const client = await connect(cluster, 1);
     const { redis } = client;
-    const keys = many(6, (i) => `events:${i}`);
+    const keys = many(8, (i) => `events:${i}`);
     for (const key of keys) {
       for (let from = 0; from < 12_000; from += 500) {
-        await redis.zadd(key, ...many(500, (i) => [from + i, randomBytes(60).toString("base64")]).flat());
+        const zadd = ["zadd", key, ...many(500, (i) => [`${from + i}`, randomBytes(60).toString("base64")]).flat()];
+        await untilServed(async () => await send(redis, [zadd]) === 0);
       }
     }
-    await leaveFree(redis, shell, 5_000);
+    await leaveFree(redis, shell, 4_000);
     // Each trim rewrites every page of the set's index by member.
     const trimmed = await Promise.all(keys.map((key) => redis.zremrangebyscore(key, 0, 1_999)));
     assertEquals(trimmed, keys.map(() => 2_000));

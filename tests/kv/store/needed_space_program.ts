@@ -30,7 +30,7 @@ const rewritten = rewrite(2, 2);
 const neededBytes = (): number => obstacleOf(store.durability)?.neededBytes ?? 0;
 await waitFor("the blocked flush", () => neededBytes() > 0);
 console.log(`needs ${Math.ceil(neededBytes() / 2 ** 20)} MiB`);
-leaveFree(neededBytes() + 4_096);
+leaveFree(neededBytes());
 await waitFor("the flush", () => store.durability.durable() === 2);
 await rewritten;
 console.log("flushed");

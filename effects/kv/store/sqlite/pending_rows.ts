@@ -12,6 +12,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { deflateSync, inflateSync } from "node:zlib";
 import * as O from "fp-ts/lib/Option.js";
+import { PART_BYTES } from "../../../../core/disk/flush.ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../runtime/bytes.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
@@ -20,9 +21,6 @@ import { checksum } from "../../../runtime/wire/checksum.ts";
 import { blob } from "./blob.ts";
 import { PENDING_VERSION, UNCOMPRESSED_VERSION, VERSION } from "./schema.ts";
 import { encodeRecord, forEachSorted, forEachStored } from "./sorted_records.ts";
-
-/** The size of a part before compression, unless it has only one row. */
-const PART_BYTES = 64 << 10;
 
 /** A row to write, or to delete if `value` is null. */
 export interface PendingRow {

@@ -295,7 +295,7 @@ export class WritingConnection {
   /** Records that a commit waits for free space. The failed attempt has shown that it needs more than there is. */
   #needs(bytes: number): false {
     const isVolumeFull = this.#commitObstacle === "volume" && this.#freeBytes() < Infinity;
-    this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#freeBytes() + PAGE_BYTES) : 0;
+    this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#freeBytes()) + PAGE_BYTES : 0;
     return false;
   }
 
