@@ -1,4 +1,6 @@
 // No file of a user is deleted or taken for ours, in any directory of a node, a recording or a job.
+//
+// A seed fixes the choices, but real I/O decides which files exist when they are made. Every check holds for any timing.
 import fs from "node:fs";
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
@@ -13,16 +15,15 @@ import {
   memoryNetwork,
   seededRandom,
   silentLogger,
-  SimulatedClock,
   startJob,
   startNode,
+  systemClock,
   systemDisk,
 } from "../../../mod.ts";
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { longTest } from "../../support/long.ts";
-import { whileAdvancing } from "../../support/time.ts";
 import { isFullRun, times } from "../../support/times.ts";
 import { set } from "./kv_support.ts";
 import { StrayFiles } from "./stray_files.ts";
@@ -67,10 +68,10 @@ class NodeLife {
 
   /** Starts the node, checks and adds writes, and stops it. */
   async #serve(): Promise<void> {
-    const [clock, id] = [new SimulatedClock(), this.#id];
+    const [clock, id] = [systemClock, this.#id]; // A sole voter waits for no timeout.
     const store = this.#isDurable ? await this.#openStore() : memoryStore();
     const disk = systemDisk(`${this.#data}/recording`);
-    await whileAdvancing(clock, async () => {
+    {
       await using opened = new AsyncDisposableStack();
       const isKilled = "crash" in store && this.#strays.pick([true, false]);
       opened.defer(() => isKilled ? (store as SqliteStore).crash() : store.close());
@@ -91,7 +92,7 @@ class NodeLife {
         if (i === 4) this.#leaveStrays();
       }
       assertEquals(store.get("default", bytes("key0")), O.some(bytes("v".repeat(400))));
-    });
+    }
     this.#strays.assertAllThere();
   }
 
