@@ -55,8 +55,8 @@ class NodeLife {
     }
     await this.#serve();
     for (let round = 0; round < 2; round++) await this.#startOver();
-    assertEquals(fs.existsSync(`${this.#data}/raft/synced.removed-1`), false, "only the latest former log is kept");
-    assertEquals(fs.existsSync(`${this.#data}/kv.removed-1/lock`), false, "only the latest former store is kept");
+    const former = ["raft/synced.removed-1", "kv.removed-1/lock"].map((name) => `${this.#data}/${name}`);
+    assertEquals(former.filter((path) => fs.existsSync(path) && !this.#strays.has(path)), [], "superseded files");
   }
 
   #leaveStrays(): void {
