@@ -1,13 +1,13 @@
 // A SQLite store asks for no permission that it can do without, because Deno would prompt for it on a terminal.
 import { assertEquals } from "@std/assert";
 import { tempDirectory } from "../../support/directory.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
-longTest("a store needs neither the environment nor the parent of its directory", async () => {
+releaseTest("a store needs neither the environment nor the parent of its directory", async () => {
   const parent = tempDirectory();
   const [folder, program, audit] = [`${parent}/kv`, `${parent}/main.ts`, `${parent}/audit.jsonl`];
   Deno.writeTextFileSync(

@@ -1,4 +1,4 @@
-// Which of several databases a store opens, and when it deletes the others. `stray_files_test.ts` has random copies.
+// Which of several databases a store opens, and when it deletes the others. `stray_files_release_test.ts` has random copies.
 import fs from "node:fs";
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { kvStateMachine, memoryStore, sqliteStore } from "../../../effects/kv/mod.ts";

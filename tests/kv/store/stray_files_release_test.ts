@@ -23,7 +23,7 @@ import {
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { longTest } from "../../support/long.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { isFullRun, times } from "../../support/times.ts";
 import { set } from "./kv_support.ts";
 import { StrayFiles } from "./stray_files.ts";
@@ -177,7 +177,7 @@ async function runJob(strays: StrayFiles): Promise<void> {
 
 for (let first = 1; first <= times(200, 5); first += SEEDS_PER_TEST) {
   const last = first + SEEDS_PER_TEST - 1;
-  longTest(
+  releaseTest(
     `stray files survive a node, its recorder and a job, and are not used (seeds ${first} to ${last})`,
     async () => {
       const counts: Record<string, number> = {};
