@@ -9,7 +9,7 @@ import { endOfData, intactRecords, readSegmentHeader, SEGMENT_HEADER, segmentNam
  * What a file with a segment's name holds.
  *
  * - `own`: that segment, intact or not.
- * - `blank`: only zeros, as a preallocated segment does.
+ * - `blank`: zeros in place of a header, and no record. A segment is preallocated like that, and a crash may tear its start.
  * - `copy`: a segment with another number.
  * - `foreign`: a segment of another node.
  * - `unknown`: no trace of a segment. It is someone else's file, or corrupt beyond recognition.
@@ -26,8 +26,9 @@ export function segmentKind(folder: Folder, name: string, owner = 0): SegmentKin
   }
   if (hasMagic(head, "segment")) return "own";
   const bytes = contentOf(folder.open(name));
-  if (endOfData(bytes, 0) === 0) return "blank";
-  return intactRecords(bytes, 0, { start: null, min: 0 }).next().done ? "unknown" : "own";
+  if (!intactRecords(bytes, 0, { start: null, min: 0 }).next().done) return "own";
+  const written = head.subarray(0, endOfData(head, 0));
+  return written.length === 0 || hasMagic(written, "segment") ? "blank" : "unknown";
 }
 
 export interface SegmentList {
