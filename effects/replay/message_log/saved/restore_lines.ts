@@ -80,7 +80,7 @@ export class LineRestorer {
     // Nearly all lines of a long log are clean steps.
     if (this.#hasOwnPrefix === false && !this.#isAtSeam && raw.startsWith('{"node":') && raw.endsWith("}}")) {
       this.#previous = raw;
-      return this.#wrapped.push(line);
+      return this.#wrapped.pushStep(line);
     }
     const text = raw.replace(LEADING_MARKS, "");
     if (raw.startsWith("\0") && this.line > 1) this.#wrapped.push(seamAt(line, "the file has zero bytes"));

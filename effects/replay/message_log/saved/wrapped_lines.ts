@@ -46,6 +46,14 @@ export class WrappedLines {
     this.#width = Math.max(this.#width, prefix.length + text.length);
   }
 
+  /** A faster `push` for a line without a prefix that is known to begin a step. */
+  pushStep(line: SavedLine): void {
+    if (this.#held.length !== 1 || this.#object !== null) return this.push(line);
+    this.#take(this.#held[0]);
+    this.#held[0] = line;
+    this.#width = Math.max(this.#width, line.text.length);
+  }
+
   flush(): void {
     for (const line of this.#held) this.#take(line);
     this.#held = [];
