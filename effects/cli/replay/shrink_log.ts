@@ -39,7 +39,8 @@ export function shrinkLog(
   options: ShrinkOptions,
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
-  const { json, out } = options;
+  const { json } = options;
+  const out = options.out.replace(/\.(jsonl|log)$/, "");
   return attempt(async () => {
     const target = chooseTarget(findingsBehind(input.recordings));
     const { findings } = target;

@@ -30,7 +30,7 @@ async function shrinkWith(files: Files, source: string, ...options: readonly str
 
 landingTest("shrink tells the small log, and asks for no test of an operator's mistake", async () => {
   const folder = tempDirectory();
-  const { code, out } = await run("shrink", saved((await lostDisk()).filePerNode), "--out", `${folder}/small`);
+  const { code, out } = await run("shrink", saved((await lostDisk()).filePerNode), "--out", `${folder}/small.jsonl`);
   assertEquals(code, 0);
   assertMatch(out, /line \d+: node 2 restarts as a follower in term 0/);
   assertStringIncludes(out, "violation of Raft");

@@ -36,6 +36,11 @@ export const EXAMPLE_MISTAKES = {
     "if (E.isRight(change) && E.isRight(changed)) {",
     'if (E.isRight(change) && E.isRight(changed) && this.node.role === "leader") {',
   ],
+  "reports one index too many as applied": [
+    '"Applied", index: this.#applied }',
+    '"Applied", index: this.#applied + 1 }',
+  ],
+  "takes snapshots at its last index": ["...log.idAt(this.#applied),", "...log.last,"],
 } as const satisfies Record<string, readonly [string, string]>;
 
 export type ExampleMistake = keyof typeof EXAMPLE_MISTAKES;

@@ -7,8 +7,16 @@ import { lineOf } from "../../message_log/hints/host_contract/host_check.ts";
 import { nodeOf, type RunEvent, type StepEvent } from "../run_events.ts";
 import type { Target } from "../target.ts";
 
-/** The inputs with which a host reports on its state machine. One may be the cause of the next. */
+/** The inputs with which a host reports on its state machine. */
 const REPORTS: readonly string[] = ["Applied", "ApplyConfChange", "SnapshotAvailable", "Compact"];
+
+/** What a node has passed to its state machine. */
+interface Machine {
+  /** The last index. */
+  handed: number;
+  /** Whether only reports have followed the step that passed it. */
+  isFresh: boolean;
+}
 
 /** Each is a short description. `inEvents` converts a line of the target's log to that of its event. */
 export function circumstancesOf(
@@ -32,9 +40,11 @@ function pastOf(node: NodeId, events: Iterable<RunEvent>, quoted: readonly numbe
   const from = Math.min(to, ...quoted);
   const found: string[] = [];
   const latest = { start: "first start", snapshot: "no snapshot", role: "follower", input: "" };
+  const machine: Machine = { handed: 0, isFresh: false };
   for (const event of events) {
     if (nodeOf(event) !== node || event.line > to || event.type === "applied") continue;
     if (event.type === "restart" && event.line < to) latest.start = event.state.applied > 0 ? "restored" : "restart";
+    if (event.type !== "step" && event.type !== "jump") machine.handed = event.state.commit;
     if (event.type !== "step") continue;
     const { before, line, message, outbox } = event;
     const stored = storageEventOf(event);
@@ -43,11 +53,14 @@ function pastOf(node: NodeId, events: Iterable<RunEvent>, quoted: readonly numbe
     if (stored === "received snapshot" && line < to) latest.start = "restored";
     latest.role = before.role === "leader" ? "leader" : "follower";
     if (quoted.includes(line)) found.push(...outbox.flatMap(describeWork));
-    if (line === to && REPORTS.includes(message.type)) {
-      if (before.applied > 0 && message.type === "Compact") found.push("applied entries");
-      if (latest.input === message.type) found.push("a repeated report");
+    if (line === to) found.push(...describeReport(event, machine));
+    if (line === to && message.type === "ApplyConfChange" && latest.input === message.type) {
+      found.push("a repeated change");
     }
     latest.input = message.type;
+    const apply = outbox.find((effect) => effect.type === "Apply");
+    machine.handed = apply?.entries.at(-1)?.index ?? machine.handed;
+    if (!REPORTS.includes(message.type)) machine.isFresh = apply !== undefined;
   }
   return [...found, latest.start, latest.snapshot, latest.role].map((one) => `${node} ${one}`);
 }
@@ -59,6 +72,24 @@ function storageEventOf({ after, before, message }: StepEvent) {
   }
   const written = after.log === before.log ? undefined : after.log.written.at(0);
   return written !== undefined && written.index <= before.log.lastIndex ? "overwrite" : null;
+}
+
+/** The host has computed a wrong report from some of the node's numbers, so they must compare as they did. */
+function describeReport({ before, message }: StepEvent, { handed, isFresh }: Machine): readonly string[] {
+  const { applied, commit, log, snapshot, term } = before;
+  if (message.type !== "Applied" && message.type !== "Compact" && message.type !== "SnapshotAvailable") return [];
+  const differences = {
+    zero: message.index,
+    first: message.index - log.snapshot.index,
+    applied: message.index - applied,
+    commit: message.index - commit,
+    handed: message.index - handed,
+    unapplied: handed - applied,
+    unsaved: handed - (O.isSome(snapshot) ? snapshot.value.index : 0),
+    term: "term" in message ? message.term - term : 0,
+  };
+  const signs = Object.entries(differences).map(([name, difference]) => `${name} ${Math.sign(difference)}`);
+  return isFresh ? [...signs, "an Apply just before"] : signs;
 }
 
 function describeWork(effect: Effect): readonly string[] {

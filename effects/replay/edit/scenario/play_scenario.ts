@@ -211,7 +211,7 @@ class ScenarioPlayer {
     const { log, pendingSnapshot } = host.node;
     const index = mark === null ? host.restored?.index ?? 0 : indexAt(mark, indexesOf(host));
     if (index === 0 || !log.knows(index) || O.isSome(pendingSnapshot)) return;
-    const term = Math.max(0, log.termAt(index) + termOffset);
+    const term = termOffset === null ? host.node.term : Math.max(0, log.termAt(index) + termOffset);
     this.#give(host, action, { ...message, index, term, configuration: configuration ?? host.configurationAt(index) });
   }
 }

@@ -80,8 +80,8 @@ export interface SnapshotReport {
   readonly message: SnapshotAvailable;
   /** Null if it is the snapshot that the node has received. */
   readonly index: Mark<IndexName> | null;
-  /** How far its term is from that of its entry. */
-  readonly termOffset: number;
+  /** How far its term is from that of its entry. Null if it is the node's term instead. */
+  readonly termOffset: number | null;
   /** Set if the configuration is not the one at its index. */
   readonly configuration: ConfigurationIds | null;
 }
@@ -275,12 +275,13 @@ class ScenarioBuilder {
 
 function snapshotReportOf(host: ForkedNode, message: SnapshotAvailable): SnapshotReport {
   const { configuration, index, term } = message;
-  const { node: { log }, restored } = host;
+  const { node, restored } = host;
+  const termOffset = node.log.knows(index) ? term - node.log.termAt(index) : 0;
   return {
     type: "snapshot",
     message,
     index: restored?.index === index ? null : markOf(index, indexesOf(host)),
-    termOffset: log.knows(index) ? term - log.termAt(index) : 0,
+    termOffset: termOffset !== 0 && term === node.term ? null : termOffset,
     configuration: hasSameMembers(configuration, host.configurationAt(index)) ? null : configuration,
   };
 }
