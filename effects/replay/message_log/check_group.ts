@@ -76,8 +76,8 @@ export interface GroupOptions extends ReplayHooks {
   readonly allowsOutsiders: boolean;
   /** What was added to the log's indexes, so that they count from 1. */
   readonly indexOffset: number;
-  /** Whether the order of the events was reconstructed from the logs of single nodes. */
-  readonly isMerged: boolean;
+  /** Whether the order of the events was reconstructed from the logs of single nodes, in any format. */
+  readonly isReordered: boolean;
   /** The nodes whose messages a test may have made up. */
   readonly played: ReadonlySet<NodeId>;
   /** Null if the reducer can only illustrate the log. */
@@ -85,7 +85,7 @@ export interface GroupOptions extends ReplayHooks {
     /** Whether a program wrote the log. */
     readonly isRecorded: boolean;
     readonly isStartAssumed: boolean;
-    /** Whether the events of several processes were merged by cause. That marks the messages from lost endings. */
+    /** Whether `join/` has ordered the steps of several processes. It also marks the messages from lost endings. */
     readonly isJoined: boolean;
     /** What the reader has seen, which saves passes over a long log. */
     readonly hasStatements: boolean;
@@ -358,7 +358,7 @@ class GroupCheck implements GroupResult {
       }
     } else if (this.#doubted.length > 0) this.hints.push(this.#majorities.hintFor(this.#doubted[0][0]));
     violations.push(...applied);
-    if (applied.length > 0 && !this.#options.isMerged) violations.sort((a, b) => a.line - b.line);
+    if (applied.length > 0 && !this.#options.isReordered) violations.sort((a, b) => a.line - b.line);
     if (this.#unexplained === null || this.#reducerCheck?.hasWrongStart !== false) return;
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
@@ -428,7 +428,7 @@ class GroupCheck implements GroupResult {
     const isRecorded = this.#options.native?.isRecorded ?? false;
     const resumed: NodeId[] = [];
     const opening = events.find((event) => "voters" in event.happened || peerMessageOf(event) !== null);
-    survey.hasEarlyResponses = hasRpcs && this.#options.isMerged;
+    survey.hasEarlyResponses = hasRpcs && this.#options.isReordered;
     survey.hasStart = opening !== undefined && "voters" in opening.happened;
     // A sole voter wins its election without a message.
     const first = isRecorded ? events.get(0).happened : null;
@@ -480,7 +480,7 @@ class GroupCheck implements GroupResult {
 
   #findLostTerms(events: Events): void {
     // An unreadable last line is only a truncated file.
-    const end = this.#options.isMerged
+    const end = this.#options.isReordered
       ? events.length
       : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
     const lost = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
@@ -499,7 +499,7 @@ class GroupCheck implements GroupResult {
     const term = [...this.#lostTerms.values()].reduce((max, { term }) => Math.max(max, term), 0);
     this.#skip(COMPLETE_LOG_RULES, { kind: "unreadableUpToTerm", line: first.line, term });
     // In a merged log, the line may belong earlier than it was placed.
-    if (this.#options.isMerged) this.#creditLost(term);
+    if (this.#options.isReordered) this.#creditLost(term);
   }
 
   #creditLost(term: number): void {

@@ -62,8 +62,8 @@ export interface ParsedLog extends
   /** The errors that the program reports outside of any test, or once for all tests. */
   readonly causes: readonly Hint[];
   readonly isCommitAmbiguous: boolean;
-  /** Whether the events of several files are already merged. */
-  readonly isMerged: boolean;
+  /** Whether the events of several files or processes are already in one order, which is not that of the lines. */
+  readonly isReordered: boolean;
   /** Whether a collector has put the messages of several processes into one file, in an order of its own. */
   readonly isInterleaved: boolean;
 }
@@ -99,7 +99,7 @@ export interface LogStory extends LogLines {
  */
 export interface Joining {
   readonly files: readonly string[];
-  /** Whether they are several logs of `recordLog`, checked as one run. */
+  /** Whether they are several files of `recordLog`, checked as one run. */
   readonly isJoined: boolean;
   /** Whether they lack the log of a voter, or the start of the cluster. */
   readonly isIncomplete: boolean;
@@ -115,7 +115,10 @@ export interface LogLines {
   readonly locate: (line: number) => { readonly file: string; readonly line: number };
   /** `line 12`, or `node1.log:12` if files were merged. `word` replaces "line", as at the start of a sentence. */
   readonly describeLine: (line: number, word?: string) => string;
-  /** Whether the logs of several processes were joined. The lines of events then count the steps of the whole run. */
+  /**
+   * Whether the logs that several processes wrote with `recordLog` were joined, even within one file. The lines of events
+   * then count the steps of the whole run.
+   */
   readonly isJoined: boolean;
   /** Whether they were joined or rotated, so that only `locate` gives the line of an event. */
   readonly isRenumbered: boolean;
@@ -213,9 +216,9 @@ function checkSection(
   const lacksSnapshots = hasCalls && SNAPSHOT_TEST.test(test?.name ?? "") &&
     !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(logged);
   const gap = log.gap ?? section.gap ?? (lacksSnapshots ? { kind: "noSnapshots" } as const : null);
-  const driven = log.isMerged ? undefined : section.driven;
+  const driven = log.isReordered ? undefined : section.driven;
   const isOneRun = format === "raftfold" || driven !== undefined;
-  const merged = log.isMerged || isOneRun
+  const merged = log.isReordered || isOneRun
     ? null
     : mergeConcatenated(logged) ?? (log.isInterleaved ? mergeInterleaved(logged) : null);
   const isRegrouped = merged !== null && merged !== logged;
@@ -247,7 +250,7 @@ function checkSection(
       exactTerms: log.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
       allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
       played,
-      isMerged: log.isMerged || isRegrouped,
+      isReordered: log.isReordered || isRegrouped,
     });
     const { voters } = result;
     return [{

@@ -16,7 +16,8 @@ export interface MajorityOptions {
   readonly header: readonly NodeId[] | undefined;
   /** Whether the reducer gets every input, so that its configurations are the real ones. */
   readonly isRecorded: boolean;
-  readonly isMerged: boolean;
+  /** Whether the order of the events was reconstructed from the logs of single nodes. */
+  readonly isReordered: boolean;
   /** Whether a test may call handlers in the name of a leader that does not exist. */
   readonly allowsOutsiders: boolean;
 }
@@ -37,10 +38,10 @@ export class Majorities {
   #isOff = false;
 
   constructor(events: Events, survey: Survey, options: MajorityOptions) {
-    const { allowsOutsiders, header, isMerged, isRecorded } = options;
+    const { allowsOutsiders, header, isReordered, isRecorded } = options;
     const { appointedTerm, membershipChangeLine: changeLine } = survey;
     const last = events.findLast(({ happened }) => "voters" in happened);
-    const stated = last === undefined ? null : new StatedVoters(events, !isMerged);
+    const stated = last === undefined ? null : new StatedVoters(events, !isReordered);
     const assumed = stated === null && header === undefined
       ? new AssumedVoters(events, appointedTerm, changeLine)
       : null;

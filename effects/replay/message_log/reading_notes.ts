@@ -87,11 +87,11 @@ function describeIgnored(
 
 function describeUnreadable(
   files: readonly ParsedFile[],
-  { describeLine, events, format, isMerged }: ParsedLog,
+  { describeLine, events, format, isReordered }: ParsedLog,
 ): readonly Note[] {
   const lines = events.filter(isUnreadable).map(({ line }) => line);
   if (lines.length <= files.reduce((sum, { losses }) => sum + losses.length, 0)) return [];
-  const hasNames = isMerged || files[0].log.isRotated;
+  const hasNames = isReordered || files[0].log.isRotated;
   const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => hasNames ? describeLine(line) : line).join(", ");
   const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
   const [width] = files.flatMap(({ reader }) => (reader instanceof ForeignReader ? reader.cutWidth : null) ?? []);

@@ -144,7 +144,7 @@ export function* replayFiles(
     exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, describeLine, sections },
     linesToSeam: (line) => linesToSeam(files, placeOf(line)),
-    isMerged: hasSeveral || merged !== null,
+    isReordered: hasSeveral || merged !== null,
     isInterleaved: files[0].isInterleaved,
     tests: selectTests(
       hasSeveral ? [...new Set(sections.flatMap(({ test }) => test ?? []))] : output.tests,

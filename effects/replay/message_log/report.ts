@@ -98,7 +98,7 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
     proof.map(({ line, note }) => ({ ...quote(line), note: say(note) }));
   const nameOf = (test: LoggedTest | null) => test === null ? {} : { test: printable(test.name) };
   // In merged files, each test already has the lines of its own file.
-  const lineOfTest = (line: number): number => log.isMerged ? line : locate(line).line;
+  const lineOfTest = (line: number): number => log.isReordered ? line : locate(line).line;
   const report: LogReport = {
     file: log.name,
     format: log.format,

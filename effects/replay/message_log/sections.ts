@@ -42,24 +42,24 @@ function isWholeCallOrNoRpc({ happened }: LogEvent): boolean {
 export function fillSections(
   files: readonly LogFile[],
 ): Omit<ResolvedRpcs, "runs"> & { readonly sections: readonly FilledSection[] } {
-  const isMerged = files.length > 1;
+  const hasSeveralFiles = files.length > 1;
   const parts = new Map<string | number, Omit<Section, "line"> & { events: Events }>();
   for (const { events: logged, offset, output: { sections } } of files) {
-    const events = isMerged ? withCallerAsWriter(logged) : logged;
+    const events = hasSeveralFiles ? withCallerAsWriter(logged) : logged;
     const upTo = (line: number): number => countUpTo(events.length, (at) => events.get(at).line, line + offset);
     const occurrences = new Map<string, number>();
     sections.forEach((section, i) => {
       // Each node prints the same markers, except in the tests that run without it.
       const name = section.test?.name ?? "";
       occurrences.set(name, (occurrences.get(name) ?? 0) + 1);
-      const key = !isMerged ? i : section.test === null ? "" : `${occurrences.get(name)} ${name}`;
+      const key = !hasSeveralFiles ? i : section.test === null ? "" : `${occurrences.get(name)} ${name}`;
       const own = events.slice(upTo(section.line), upTo(sections[i + 1]?.line ?? Infinity));
       const part = parts.get(key) ?? { ...section, events: LazyList.of([]) };
       parts.set(key, { ...part, events: LazyList.concat([part.events, own]) });
     });
   }
   const stated = Object.assign({}, ...files.map(({ output }) => output.statedBase));
-  const isDriven = [...parts.values()].map(({ driven }) => !isMerged && driven?.isComplete === true);
+  const isDriven = [...parts.values()].map(({ driven }) => !hasSeveralFiles && driven?.isComplete === true);
   const { runs, ...rest } = resolveRpcs(
     [...parts.values()].map(({ events }) => events),
     stated,
@@ -72,7 +72,7 @@ export function fillSections(
     );
   const sections = [...parts.values()].map((part, i) => ({
     ...part,
-    events: isMerged ? mergeStreams(streamsOf(runs[i])) : runs[i],
+    events: hasSeveralFiles ? mergeStreams(streamsOf(runs[i])) : runs[i],
   }));
   return { ...rest, sections };
 }
