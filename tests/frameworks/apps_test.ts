@@ -2,13 +2,13 @@
 // result of `npm pack`.
 import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
-import { RELEASE } from "../support/tiers.ts";
+import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
 import { runProcess } from "../support/process.ts";
 import { isFullRun } from "../support/times.ts";
 import { type App, Fleet, INSTANCES } from "./fleet.ts";
 import { install, runIn } from "./install.ts";
 
-const light = { ...RELEASE, ignore: !(isFullRun || Deno.env.has("TARBALL")) };
+const light = { ...RELEASE, ignore: !(isFullRun || runsReleaseTests && Deno.env.has("TARBALL")) };
 const heavy = { ...RELEASE, ignore: !isFullRun };
 
 const FORMS: readonly Fleet["form"][] = isFullRun ? ["local", "cluster"] : ["local"];

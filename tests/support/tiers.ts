@@ -66,8 +66,8 @@ export function latestTier(...tiers: readonly (Tier | undefined)[]): Tier {
   return TIERS.findLast((tier) => tiers.includes(tier)) ?? "quick";
 }
 
-/** The tier of the file that is registering its tests. */
-let fileTier = tierOfFile(Deno.mainModule);
+/** The tier of the file that is registering its tests. A worker has no main module. */
+let fileTier = tierOfFile(Deno.mainModule ?? "");
 
 /** Applies this run's selection to a test that is being registered. Returns null if the report should omit the test. */
 export function applySelection<Test extends { readonly tier?: Tier; readonly ignore?: boolean }>(

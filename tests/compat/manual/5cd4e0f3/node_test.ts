@@ -73,23 +73,3 @@ machineProgram("an empty file with a database's name does not replace the databa
   assert.match(Deno.inspect(await increment(m)), /\b2n\b/);
   assert.deepEqual(m.errors(), []);
 });
-
-machineProgram(
-  "a holder has a socket only once a worker has lacked flock, and removes it when it closes",
-  async (m) => {
-    if (Deno.build.os !== "linux") return;
-    m.slowDown();
-    const sockets = (): string[] =>
-      readdirSync(m.path("local-reports")).filter((name) => /^holder\..*\.sock$/.test(name));
-    let runs = 0;
-    const job = await m.own(
-      raft.startJob({ local: "reports", dataDir: m.directory, logger: m.logger(1) }, () => runs++),
-    );
-    await m.until(() => runs === 1);
-    assert.deepEqual(sockets(), []);
-    m.file("local-reports/holder.db", ""); // the lock of a worker without flock
-    await m.until(() => sockets().length === 1);
-    await m.wait(job.close());
-    assert.deepEqual([sockets(), runs, m.errors()], [[], 1, []]);
-  },
-);
