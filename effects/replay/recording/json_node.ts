@@ -6,7 +6,7 @@ import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks 
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
-import { type Options, options as complete } from "../../../core/options.ts";
+import { type DEFAULT_OPTIONS, type Options, options as complete } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
@@ -14,33 +14,39 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { message, RECORDING_CODECS } from "./json_dialect.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "../../json/values.ts";
 
+/** The options that every recording has. */
+const FIRST_OPTIONS = {
+  electionTick: nonNegativeInteger,
+  heartbeatTick: nonNegativeInteger,
+  maxSizePerMsg: anyNumber,
+  maxInflightMsgs: nonNegativeInteger,
+  maxInflightBytes: anyNumber,
+  maxUncommittedSize: anyNumber,
+  checkQuorum: t.boolean,
+  preVote: t.boolean,
+  readOnlyOption: t.keyof({ safe: null, leaseBased: null }),
+  disableProposalForwarding: t.boolean,
+  disableConfChangeValidation: t.boolean,
+  stepDownOnRemoval: t.boolean,
+};
+
+type LaterOption = Exclude<keyof typeof DEFAULT_OPTIONS, keyof typeof FIRST_OPTIONS>;
+
+/** The options that old recordings lack. A new option needs a row to compile. */
+const LATER_OPTIONS = {
+  nominateSuccessor: t.boolean,
+  promiseMs: anyNumber,
+  wholeTicks: t.boolean,
+  retrySplitVote: t.boolean,
+  retryTimeoutNow: t.boolean,
+  autoTransfer: t.boolean,
+  exchangeCommit: t.boolean,
+  stallProbation: t.boolean,
+} satisfies Record<LaterOption, t.Mixed>;
+
 const optionFields = t.intersection([
-  t.type({
-    electionTick: nonNegativeInteger,
-    heartbeatTick: nonNegativeInteger,
-    maxSizePerMsg: anyNumber,
-    maxInflightMsgs: nonNegativeInteger,
-    maxInflightBytes: anyNumber,
-    maxUncommittedSize: anyNumber,
-    checkQuorum: t.boolean,
-    preVote: t.boolean,
-    readOnlyOption: t.keyof({ safe: null, leaseBased: null }),
-    disableProposalForwarding: t.boolean,
-    disableConfChangeValidation: t.boolean,
-    stepDownOnRemoval: t.boolean,
-  }),
-  t.partial({
-    nominateSuccessor: t.boolean,
-    promiseMs: anyNumber,
-    wholeTicks: t.boolean,
-    retrySplitVote: t.boolean,
-    retryTimeoutNow: t.boolean,
-    autoTransfer: t.boolean,
-    exchangeCommit: t.boolean,
-    stallProbation: t.boolean,
-    etcdStalls: t.boolean,
-    etcdTrust: t.boolean,
-  }),
+  t.type(FIRST_OPTIONS),
+  t.partial({ ...LATER_OPTIONS, etcdStalls: t.boolean, etcdTrust: t.boolean }),
 ]);
 
 /** A mark of `core/etcd_quirks.ts` is omitted where it has the value that a reader assumes without it. */

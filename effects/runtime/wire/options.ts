@@ -1,24 +1,44 @@
 // Encodes the reducer's options.
 import * as E from "fp-ts/lib/Either.js";
 import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../../core/etcd_quirks.ts";
-import { type Options, options, type ReadOnlyOption } from "../../../core/options.ts";
+import { type DEFAULT_OPTIONS, type Options, options, type ReadOnlyOption } from "../../../core/options.ts";
 import { Enumeration } from "./enumeration.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
 const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("read-only option", { safe: 0, leaseBased: 1 });
 
-/** The bit of each option in the flags. The oldest format has only the first. */
-const FLAGS = [
-  ["stepDownOnRemoval", 1],
-  ["nominateSuccessor", 2],
-  ["wholeTicks", 4],
-  ["retrySplitVote", 8],
-  ["retryTimeoutNow", 16],
-  ["autoTransfer", 32],
-  ["exchangeCommit", 128],
-  ["stallProbation", 256],
-] as const;
+type OptionName = keyof typeof DEFAULT_OPTIONS;
+
+/** The options that come before the flags. Released formats fix this list. */
+type FixedOption =
+  | "electionTick"
+  | "heartbeatTick"
+  | "maxSizePerMsg"
+  | "maxInflightMsgs"
+  | "maxInflightBytes"
+  | "maxUncommittedSize"
+  | "checkQuorum"
+  | "preVote"
+  | "readOnlyOption"
+  | "disableProposalForwarding"
+  | "disableConfChangeValidation";
+
+type Flag = Exclude<OptionName, FixedOption | "promiseMs">;
+
+/** The bit of each option in the flags. The oldest format has only the first. A new option needs a row to compile. */
+const BITS: Readonly<Record<Flag, number>> = {
+  stepDownOnRemoval: 1,
+  nominateSuccessor: 2,
+  wholeTicks: 4,
+  retrySplitVote: 8,
+  retryTimeoutNow: 16,
+  autoTransfer: 32,
+  exchangeCommit: 128,
+  stallProbation: 256,
+};
+
+const FLAGS = Object.entries(BITS) as readonly (readonly [Flag, number])[];
 
 /** This bit says that `promiseMs` follows. */
 const HAS_PROMISE = 64;
@@ -52,7 +72,7 @@ export function writeOptions(writer: Writer, options: Options): void {
 
 /** Reads and validates the options. */
 export function readOptions(reader: Reader): Options {
-  const first = {
+  const first: Pick<Options, FixedOption> = {
     electionTick: reader.varint(),
     heartbeatTick: reader.varint(),
     maxSizePerMsg: reader.f64(),

@@ -99,7 +99,7 @@ const limit: JsonCodec<number> = mapCodec(
 
 const options: JsonCodec<Options> = mapCodec(
   "options",
-  struct<Required<Options>>("options", {
+  struct<typeof DEFAULT_OPTIONS>("options", {
     electionTick: optional(nonNegativeInteger, DEFAULT_OPTIONS.electionTick),
     heartbeatTick: optional(nonNegativeInteger, DEFAULT_OPTIONS.heartbeatTick),
     maxSizePerMsg: optional(limit, DEFAULT_OPTIONS.maxSizePerMsg),
