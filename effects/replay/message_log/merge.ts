@@ -1,8 +1,11 @@
-// Merges the logs of single nodes into one order.
+// Merges the logs of single nodes of another Raft implementation into one order.
 //
 // Timestamps may be missing, coarse or skewed, and the checker would blame a leader whose votes seem to arrive after
 // its first append. So a message first waits for the events at its sender that it depends on in a correct run. Time
 // decides only among the messages that need not wait. Where the order cannot be established, a `doubt` event says so.
+//
+// The reducer cannot tell which step of such a node sent a message, so the dependencies follow from Raft's rules. The
+// logs of `recordLog` can be folded instead, which `join/causal_merge.ts` does.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";

@@ -1,5 +1,8 @@
 // Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
 // Timestamps order the remaining steps.
+//
+// All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
+// those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
 import { lastUpTo } from "../common/binary_search.ts";
 import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
 import { pushTo } from "../common/push_to.ts";

@@ -5,6 +5,9 @@
 //
 // If all logs are waiting, some message was never sent. Either a killed process lost the lines that sent it, or a host
 // made it up. The merge marks the first kind, and leaves the second for the checker to report.
+//
+// Unlike `../merge.ts`, this merge knows each send exactly. Unlike `timeline/order.ts`, it learns of a send only while it
+// folds, because the logs are streamed and need not fit into memory.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
