@@ -1,6 +1,6 @@
 // The safety rules that a message log can break, with their sections in the Raft paper.
 
-/** The name of a safety rule. The last three come from comparing a log with the reducer. */
+/** The name of a safety rule. The last three come from comparing a log with the reducer. No release adds a case. */
 export type SafetyRule =
   | "two-leaders"
   | "two-votes"
