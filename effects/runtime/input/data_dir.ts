@@ -10,7 +10,7 @@ export function createDataDir(path: string, option: string): Either<BadInput, vo
   // Usually an unset shell variable. It must not silently mean the current directory.
   if (path === "") return E.left(new BadInput(`${option} must be a directory path, got an empty string.`));
   return E.tryCatch(
-    () => makeDirectory(path),
+    () => void makeDirectory(path),
     (error) => {
       const problem = withAccessAdvice(`Cannot use ${option}: ${path}: ${describeFileError(error)}`, error, path);
       // A directory that is only forbidden may hold this node's data.
@@ -19,11 +19,15 @@ export function createDataDir(path: string, option: string): Either<BadInput, vo
   );
 }
 
-/** Deno's recursive `mkdir` examines the parent, and would prompt for it. So it is used only if the plain one fails. */
-function makeDirectory(path: string): void {
+/**
+ * Creates the directory and its missing parents, and returns whether it was missing. Deno's recursive `mkdir` examines the
+ * parent, and would prompt for it, so it is used only if the plain one fails.
+ */
+export function makeDirectory(path: string): boolean {
   try {
     mkdirSync(path, { mode: 0o700 });
+    return true;
   } catch {
-    mkdirSync(path, { recursive: true, mode: 0o700 });
+    return mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
   }
 }

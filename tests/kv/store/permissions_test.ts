@@ -23,4 +23,5 @@ releaseTest("a store needs neither the environment nor the parent of its directo
   assertEquals({ code, stderr }, { code: 0, stderr: "" });
   const asked = Deno.readTextFileSync(audit).trim().split("\n").map((line) => JSON.parse(line));
   assertEquals(new Set(asked.map(({ permission }) => permission)), new Set(["read", "write"]));
+  assertEquals(asked.filter(({ value }) => value === parent || value === `${folder}/..`), []);
 });

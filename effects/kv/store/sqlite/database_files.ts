@@ -3,11 +3,12 @@
 // The store uses one database, `pairs-N.db`. A restore writes `pairs-M.db.part`, with the next number that no file has,
 // and commits it by renaming. An operator may keep copies under similar names, so the store records which numbers are
 // its own, and deletes no others. `find_database.ts` decides what to open if that record is missing.
-import fs, { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
+import fs, { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import { isMissing } from "../../../runtime/disk/unlinked.ts";
+import { makeDirectory } from "../../../runtime/input/data_dir.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { mayRead } from "../../../runtime/platform/permissions.ts";
@@ -152,8 +153,7 @@ export class DatabaseFiles {
 
 /** Durably creates `folder` with owner-only permissions, unless it exists. */
 export function makeFolder(folder: string): void {
-  const isCreated = mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined;
-  if (isCreated && mayRead(`${folder}/..`)) fsyncDirectory(`${folder}/..`);
+  if (makeDirectory(folder) && mayRead(`${folder}/..`)) fsyncDirectory(`${folder}/..`);
 }
 
 /**
