@@ -17,6 +17,7 @@ import "../cli/cluster/tie_breaker_test.ts";
 import "../cli/command_test.ts";
 import "../cli/exit_code_test.ts";
 import "../cli/fresh_clone_test.ts";
+import "../cli/pasting/pasting_test.ts";
 import "../cli/program_test.ts";
 import "../cli/replay/command_errors_test.ts";
 import "../cli/replay/command_files_test.ts";
