@@ -41,8 +41,10 @@ export const serveCommand: CliCommand<typeof serveOptions> = command({
     "by a variable: --election-ms is RAFTFOLD_ELECTION_MS.",
   examples: [
     "deno run -A effects/cli.ts serve --id 1 --cluster 1=127.0.0.1:7001 --data ./data/1 --resp 127.0.0.1:6379",
-    "deno run -A effects/cli.ts serve --id 4 --cluster 1=a:7001,2=b:7001,3=c:7001 --join --listen d:7001 …",
-    "deno run -A effects/cli.ts serve --discover a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /data …",
+    "deno run -A effects/cli.ts serve --id 4 --cluster 1=a:7001,2=b:7001,3=c:7001 --join --listen d:7001 \\\n" +
+    "    --data /data --tls-ca ca.pem --tls-cert 4.pem --tls-key 4.key",
+    "deno run -A effects/cli.ts serve --discover a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /data \\\n" +
+    "    --tls-ca ca.pem --tls-cert member.pem --tls-key member.key",
   ],
   parameters: serveOptions,
   environment: readVariable,
