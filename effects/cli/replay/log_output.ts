@@ -1,6 +1,7 @@
 // Writes a run as a message log, for the option `--to log` of `export`, `fork` and `shrink`.
 import * as E from "fp-ts/lib/Either.js";
-import { type RunEvent, withAppliedCommands } from "../../replay/edit/run_events.ts";
+import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "../../replay/edit/logged_details.ts";
+import type { RunEvent } from "../../replay/edit/run_events.ts";
 import { writeLog } from "../../replay/edit/write_log.ts";
 import type { Findings } from "../../replay/message_log/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
@@ -20,8 +21,9 @@ export function logOf(
   const logs = findingsBehind(recordings);
   const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
   function* linesOf(isByProcess: boolean): Generator<string> {
-    const all = withAppliedCommands(events(), timeline, logs);
-    for (const { text } of writeLog(all, { hasTimes: true, isByProcess, startsLate })) yield text;
+    const all = withAppliedCommands(withRepeatedStates(events(), timeline, logs), timeline, logs);
+    const ordered = isByProcess ? asLoggedByProcesses(all, timeline, logs) : all;
+    for (const { text } of writeLog(ordered, { hasTimes: true, isByProcess, startsLate })) yield text;
   }
   if (!logs.some(({ story }) => story.isJoined)) return linesOf(false);
   const [shared, byProcess] = [[...linesOf(false)], [...linesOf(true)]];

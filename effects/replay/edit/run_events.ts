@@ -3,8 +3,6 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Tick } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { pushTo } from "../common/push_to.ts";
-import type { Findings } from "../message_log/findings.ts";
 import type { AppliedCommand, Events } from "../message_log/log_event.ts";
 import { kindOfState, LogFold, type LogStep, type StateKind } from "../message_log/log_fold.ts";
 import type { DiskMode } from "../message_log/native/log_line.ts";
@@ -89,45 +87,4 @@ export function* eventsOfLog(events: Events, disk: DiskMode): Generator<RunEvent
       yield { type: "step", ...step };
     }
   }
-}
-
-/**
- * Adds the lines `raftfold: applied` of native logs to the events of their timeline. Each one follows the step before it
- * in its file.
- */
-export function* withAppliedCommands(
-  events: Iterable<RunEvent>,
-  timeline: Timeline,
-  logs: readonly Findings[],
-): Generator<RunEvent> {
-  const following = appliedCommandsByPlace(logs);
-  for (const event of events) {
-    yield event;
-    if (following.size === 0 || event.type !== "step" || event.line > timeline.length) continue;
-    const { at, file } = timeline.step(event.line).place;
-    for (const applied of following.get(`${at} ${file}`) ?? []) {
-      yield { type: "applied", line: event.line, at: null, applied };
-    }
-    following.delete(`${at} ${file}`);
-  }
-}
-
-function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedCommand[]> {
-  const commands = new Map<string, AppliedCommand[]>();
-  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native?.hasStatements)) {
-    // A host may apply entries when it starts, before the first step in its file.
-    const [latest, early] = [new Map<string, number>(), new Map<string, AppliedCommand[]>()];
-    for (const { events } of groups) {
-      for (const { happened, line: number } of events) {
-        const { file, line } = locate(number);
-        if ("applied" in happened && !latest.has(file)) pushTo(early, file, happened.applied);
-        else if ("applied" in happened) pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
-        else if ("message" in happened) {
-          if (!latest.has(file)) commands.set(`${line} ${file}`, early.get(file) ?? []);
-          latest.set(file, line);
-        }
-      }
-    }
-  }
-  return commands;
 }

@@ -76,6 +76,15 @@ for (const [name, mistake] of Object.entries({ "is correct": {}, ...MISTAKES }))
   });
 }
 
+landingTest("all commands agree if a process restarts in its former state, with another clock", async () => {
+  await assertAgreement(filePerNode(recordRun(20)), "seed 20");
+});
+
+landingTest("all commands agree on a hint that depends on the order of concurrent steps", async () => {
+  const files = filePerNode(withLostEndings(recordRun(5, MISTAKES["forgets its term"]), 5));
+  assert(await assertAgreement(files, "seed 5"));
+});
+
 for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
   releaseTest(`all commands name the violations and hints of replay if the example ${mistake}`, async () => {
     const hostClass = await hostThat(mistake);

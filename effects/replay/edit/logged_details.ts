@@ -1,0 +1,140 @@
+// A timeline drops some details of a native message log that `replay` uses. These functions add them to the events of the
+// timeline again, so that `replay` finds the same in a log that is written from those events.
+import type { NodeId } from "../../../core/entry.ts";
+import { groupBy } from "../../runtime/group_by.ts";
+import { pushTo } from "../common/push_to.ts";
+import type { Findings } from "../message_log/findings.ts";
+import { isJustStarted } from "../message_log/hints/host_contract/watcher.ts";
+import type { AppliedCommand } from "../message_log/log_event.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { nodeOf, type RunEvent } from "./run_events.ts";
+
+/** The line and the file of a recorded step. Null for other events, and for the steps of a fork after its first change. */
+function placeOf({ line, type }: RunEvent, timeline: Timeline): string | null {
+  if (type !== "step" || line > timeline.length) return null;
+  const { at, file } = timeline.step(line).place;
+  return `${at} ${file}`;
+}
+
+/**
+ * Sorts the events of a joined run by node, in the order of the files, and gives each node its own clock again. The
+ * join orders concurrent steps by those two, and some hints depend on that order.
+ */
+export function* asLoggedByProcesses(
+  events: Iterable<RunEvent>,
+  timeline: Timeline,
+  logs: readonly Findings[],
+): Generator<RunEvent> {
+  const times = timesByPlace(logs);
+  const files = logs.flatMap(({ story }) => story.joining.files);
+  const startOf = (own: readonly RunEvent[]): readonly [file: number, line: number] => {
+    const first = own.find((event) => placeOf(event, timeline) !== null);
+    if (first === undefined) return [files.length, 0];
+    const { at, file } = timeline.step(first.line).place;
+    return [files.indexOf(file), at];
+  };
+  const byNode = [...groupBy([...events], nodeOf).values()].map((own) => ({ own, start: startOf(own) }));
+  for (const { own } of byNode.sort(({ start: a }, { start: b }) => a[0] - b[0] || a[1] - b[1])) {
+    let aheadMs = 0;
+    for (const event of own) {
+      const logged = times.get(placeOf(event, timeline));
+      if (event.at !== null && logged !== undefined) aheadMs = logged - event.at;
+      yield event.at === null ? event : { ...event, at: event.at + aheadMs };
+    }
+  }
+}
+
+function timesByPlace(logs: readonly Findings[]): ReadonlyMap<string | null, number> {
+  const times = new Map<string, number>();
+  for (const { story: { groups, locate } } of logs) {
+    for (const { events } of groups) {
+      for (const { at, line: number } of events) {
+        const { file, line } = locate(number);
+        if (at !== null) times.set(`${line} ${file}`, at);
+      }
+    }
+  }
+  return times;
+}
+
+/**
+ * Adds the states that native logs repeat although the node already has them. A timeline omits them, because they prove no
+ * restart. But a new process may begin there, so `replay` assumes nothing about the host across such a line.
+ */
+export function* withRepeatedStates(
+  events: Iterable<RunEvent>,
+  timeline: Timeline,
+  logs: readonly Findings[],
+): Generator<RunEvent> {
+  const places = placesAfterStates(logs);
+  const hasStepped = new Set<NodeId>();
+  for (const event of events) {
+    if (event.type === "step") {
+      const { after: { id }, at, before: state, line } = event;
+      const place = placeOf(event, timeline);
+      if (place !== null && places.delete(place) && hasStepped.has(id)) {
+        yield { type: isJustStarted(state) ? "restart" : "jump", line: line - 0.5, at, state };
+      }
+      hasStepped.add(id);
+    } else if (event.type !== "applied") hasStepped.delete(event.state.id);
+    yield event;
+  }
+}
+
+/** The line and the file of each node's first message after a stated state. */
+function placesAfterStates(logs: readonly Findings[]): Set<string> {
+  const places = new Set<string>();
+  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native !== null)) {
+    for (const { events } of groups) {
+      const stated = new Set<NodeId>();
+      for (const { happened, line: number, node } of events) {
+        if ("state" in happened) stated.add(node);
+        if (!("message" in happened) || !stated.delete(node)) continue;
+        const { file, line } = locate(number);
+        places.add(`${line} ${file}`);
+      }
+    }
+  }
+  return places;
+}
+
+/**
+ * Adds the lines `raftfold: applied` of native logs to the events of their timeline. Each one follows the step before it
+ * in its file.
+ */
+export function* withAppliedCommands(
+  events: Iterable<RunEvent>,
+  timeline: Timeline,
+  logs: readonly Findings[],
+): Generator<RunEvent> {
+  const following = appliedCommandsByPlace(logs);
+  for (const event of events) {
+    yield event;
+    const place = following.size === 0 ? null : placeOf(event, timeline);
+    if (place === null) continue;
+    for (const applied of following.get(place) ?? []) {
+      yield { type: "applied", line: event.line, at: null, applied };
+    }
+    following.delete(place);
+  }
+}
+
+function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedCommand[]> {
+  const commands = new Map<string, AppliedCommand[]>();
+  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native?.hasStatements)) {
+    // A host may apply entries when it starts, before the first step in its file.
+    const [latest, early] = [new Map<string, number>(), new Map<string, AppliedCommand[]>()];
+    for (const { events } of groups) {
+      for (const { happened, line: number } of events) {
+        const { file, line } = locate(number);
+        if ("applied" in happened && !latest.has(file)) pushTo(early, file, happened.applied);
+        else if ("applied" in happened) pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
+        else if ("message" in happened) {
+          if (!latest.has(file)) commands.set(`${line} ${file}`, early.get(file) ?? []);
+          latest.set(file, line);
+        }
+      }
+    }
+  }
+  return commands;
+}
