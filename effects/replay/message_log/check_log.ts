@@ -9,14 +9,8 @@ import { RecordingError } from "../recording/record.ts";
 import type { Deviation, DeviationKind } from "../checks/safety/figure_2.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { many } from "../common/describe.ts";
-import {
-  checkGroup,
-  type GroupOptions,
-  type GroupResult,
-  MAX_NODES,
-  type ReplayHooks,
-  withStatements,
-} from "./check_group.ts";
+import { checkGroup } from "./check_group.ts";
+import { type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks, withStatements } from "./group_options.ts";
 import type { DrivenRun } from "./driven/driven_run.ts";
 import { FORMATS } from "./formats.ts";
 import { showsUnsentEntry, withOrderChecked } from "./foreign/call_order.ts";

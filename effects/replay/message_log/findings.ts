@@ -3,7 +3,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { type Diagnosis, NO_DIAGNOSIS } from "../checks/diagnosis.ts";
 import type { SkippedRules } from "../checks/safety/gaps.ts";
 import { COMPLETE_LOG_RULES, type SafetyRule } from "../checks/safety/rules.ts";
-import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "./check_group.ts";
+import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "./group_options.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "./check_log.ts";
 import type { Hint } from "./log_event.ts";
 import type { LoggedTest } from "./test_output.ts";

@@ -4,7 +4,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { LazyList } from "../common/lazy_list.ts";
-import type { ReplayHooks } from "./check_group.ts";
+import type { ReplayHooks } from "./group_options.ts";
 import { withCauses } from "./causes.ts";
 import { checkEvents, type LogLines, type LogStory, type ParsedLog } from "./check_log.ts";
 import { noMessagesError } from "./choose_reader.ts";
