@@ -10,6 +10,16 @@
 // Several nodes usually get the news together, and no random timeout separates them. They all ask at once, and each
 // supports only a rival that outranks it. At first a node needs the support of every connected voter, so the best one
 // wins alone and the vote does not split. After that, a majority is enough, in case a connected voter is silent.
+//
+// A node refuses a rival with `VotedForAnother`, unless the rival has a more up-to-date log, then a higher priority,
+// then a lower id. It repeats its pre-vote whenever a voter closes its connection, and on every tick for one election
+// timeout.
+//
+// A false report can raise the term without electing anybody. A leader that a response deposes in this way starts a
+// pre-vote by the next tick, unless it was transferring leadership. Its followers answer, although they have just heard
+// from it.
+//
+// The reason of the role change is `LeaderForgotten` after a closed connection, and `CampaignRequested` after a start.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";

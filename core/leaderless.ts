@@ -2,6 +2,8 @@
 //
 // The timeout protects a leader that is silent because it blocks. A node that knows no leader has none to protect, so it
 // asks for pre-votes as often as with the default timeout. Voters that hear a leader or owe a promise ignore that.
+//
+// Each failed election doubles that interval.
 import * as O from "fp-ts/lib/Option.js";
 import { shortTicks } from "./blocking.ts";
 import { stepCampaign } from "./campaign.ts";

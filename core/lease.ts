@@ -14,6 +14,10 @@
 //
 // The reducer knows the time only as of the last `TimeElapsed`. Both sides therefore round in the safe direction: a
 // promise counts from the report after the heartbeat arrived, and a lease from the report before it was sent.
+//
+// A peer stops counting towards a short lease when the leader gets `promiseMs: 0` or `connected: false` for it. It
+// counts again only once it has answered a heartbeat that was sent after the connection reopened. No report shortens a
+// full promise, so a false or late one is safe.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

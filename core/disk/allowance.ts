@@ -1,5 +1,14 @@
 // How much a request may write whose effect is known only once it runs. The proposing node decides that from the disk that
 // limits writes, and the log carries the result, so a change here does not affect committed entries.
+//
+// While more than a quarter of the reserve is free, the requests of the last two seconds may together add half of the
+// space above that mark. Below it, a request may add no more than it frees. All replicas use the same estimate of what
+// a request adds, which counts a small value at up to four times its size, because the database may need that much.
+//
+// The rows that one request rewrites may take the largest of these sizes:
+// - half of the space above a quarter of the reserve;
+// - a quarter of the free space;
+// - 256 KiB. Five seconds after the free space has fallen below 640 KiB, this shrinks with it, down to 32 KiB.
 import { maxRewriteBytes } from "./flush.ts";
 import { roomAbove, usableRoom, type Volume } from "./reserve.ts";
 

@@ -1,5 +1,10 @@
 // Whether a disk has room for a command or for log entries, and when it must be measured. These functions run for each
 // write, so they allocate nothing.
+//
+// A store's WAL can take all free space while it writes earlier deletes, or while a replica check reads the database. A
+// further delete then waits for room. On the leader, it waits until its timeout, or until a client sends a write that
+// fits. On a follower, it waits for half of its timeout and at most ten seconds, or until a client sends any other
+// write.
 import { payloadSize, type Proposal } from "../entry.ts";
 import type { DiskVerdict } from "./assess.ts";
 import { roomToRewrite } from "./flush.ts";

@@ -2,6 +2,14 @@
 // same shared name, as in another namespace.
 //
 // A stale answer can lead a process to the wrong cluster. It does not also lead that cluster back to the process.
+//
+// A process joins a cluster by these rules:
+// - With a list of addresses, the cluster must use most of them, or all its founders must be in the list, or it must
+//   know the name that the process advertises.
+// - With a shared name, the members must also find the process when they resolve that name. If the name does not
+//   resolve to the process, it joins once it finds most of the members under the name, or otherwise after a minute.
+// - An ephemeral process that has met a cluster founds no other until that cluster proves to be foreign: it keeps
+//   answering for 30 s, while neither finds the other under the shared name.
 import * as O from "fp-ts/lib/Option.js";
 import type { FormingStep } from "./action.ts";
 import { DNS_CACHE_MS, isStatic, withContacts } from "./addresses.ts";

@@ -1,5 +1,14 @@
 // When empty processes without ids found a cluster: every founder answers without data, and all propose the same
 // cluster. One surviving founder, even an unreachable one, therefore prevents a second cluster.
+//
+// Empty founders may merely have lost their disks, so an earlier cluster gets time to find them:
+// - A sole founder listens for 300 ms, unless its port is 0. Its start returns meanwhile, and request timeouts are
+//   extended by the wait. A program with an `id` and its own `clock` waits only if it also sets `address` and
+//   `transport`.
+// - If no listed address leads to a member any more, the members probe the list every 100 ms. After an hour, only the
+//   leader continues, with one probe a second.
+//
+// If a founder was interrupted, and the others have founded the cluster without it, it abandons its attempt and joins.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

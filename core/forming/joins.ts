@@ -2,6 +2,8 @@
 //
 // A removal cannot be undone, so it needs evidence that a name server cannot fake: a silent member is replaced only if
 // an empty node is configured with that member's address, or if the member has declared itself ephemeral.
+//
+// If more than three processes join at once, the later ones repeat their requests less often, but at least every 3 s.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

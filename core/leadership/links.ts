@@ -1,5 +1,9 @@
 // What the recent round trips of probes say about a link. Probes queue behind everything else that a node sends, so a
 // round trip reflects latency, bandwidth and the load of both processes.
+//
+// A round trip is late if it exceeds both 100 ms and a fifth of a promise. That threshold doubles if the leader has
+// never had leader work. A link also counts as late if it loses two probes within about six seconds. All links of a
+// process count as late if it pauses three times within five seconds, each time for over half an election timeout.
 import type { Waits } from "../blocking.ts";
 
 /** Members probe each other this often. */

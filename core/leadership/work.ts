@@ -1,5 +1,14 @@
 // Whether a node can run leader work, which needs a lease without gaps. Pauses, slow links, loss and a busy process all
 // end in the same way, so the rule counts the interruptions and not their causes.
+//
+// The work is interrupted if its lease lapses, if the process pauses for longer than the work may rely on a lease, or
+// if the work waits 1.5 election timeouts for one. Trouble is a pause, a jump of the clock, or late round trips to a
+// majority.
+//
+// In a cluster with leader work, a node's priority does not count in these cases:
+// - It has had three interruptions, and no minute without trouble since.
+// - Its round trips to a majority exceed 35 % of the promise.
+// - It has restarted or reconnected within five election timeouts, or within five seconds with a long timeout.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { LATE_DIVISOR, PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";

@@ -6,6 +6,8 @@
 //        requests · [key, token of each] · [ticket] · [four sizes of the allowance] · [four limits]
 // reply  type (1) · the fields of that type
 // ```
+//
+// `Run` is the command of kind 17. The semantics and limits of commands and of Lua are part of this format.
 import type { Bytes } from "../../../core/entry.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";

@@ -2,6 +2,12 @@
 //
 // Memory is estimated from sizes and counts, never measured, so every replica aborts a request at the same point.
 // Changing a cost changes the meaning of log entries and needs a new cluster version.
+//
+// Calls that share a log entry share the limit. `COPY`, `SORT`, `BITOP` and the `STORE` commands always get an entry of
+// their own.
+//
+// The estimate is the sum of three bytes for each written byte, the size of the value that is replaced, about 250 bytes
+// for each element that is read, 384 bytes for each word of the request, and all that a script allocates.
 import { LimitExceeded } from "../engine/errors.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import type { ClusterLimits } from "./query.ts";

@@ -4,6 +4,7 @@
 // - A node diverges at its first changed input. From then on its writes and applies complete immediately.
 // - A message that was also recorded has the same delay, duplication or loss. One that is no longer sent never arrives.
 // - A new message has the delay or loss of the nearest recorded message on the same link.
+// - Nodes keep running after their recording ends. Those without a recording send what they sent before.
 // - A recorded restart recovers from the forked disk, without what the recorded one had lost (`recovery.ts`).
 import type { Message } from "../../../core/message.ts";
 import { EditError } from "./fork.ts";

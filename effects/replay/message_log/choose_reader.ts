@@ -1,4 +1,11 @@
 // Detects whether a message log is in this library's format or in another implementation's.
+//
+// The unclear cases are decided as follows:
+// - If only RPCs follow a line that looks like a header, the log is another implementation's. Several such files that
+//   each belong to another node are checked as one run.
+// - A file without a header is checked by itself if each of its lines is valid in the native format.
+// - An invalid line is an error, unless the log starts with `raftfold: test NAME`, or with a message that has
+//   `candidateId` or `leaderId`. The whole log is then read as RPCs.
 import * as O from "fp-ts/lib/Option.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";

@@ -1,4 +1,7 @@
 // Decides what only a whole file shows about its statements, and reports those that are not read in full.
+//
+// A trailing field is ignored if most lines with messages have it too, or if it names the node that applied the command
+// and the text before it matches the entry in the messages.
 import { many } from "../common/describe.ts";
 import { ADDRESS } from "./command_text.ts";
 import { depthOf } from "./foreign/line_joiner.ts";

@@ -1,5 +1,8 @@
 // Distinguishes a hot reload of `startJob` from a second job that displaces the first by mistake. No runtime says which it
 // is, so the result only decides whether an error is logged.
+//
+// The second call looks like a different job if it has another address or function name, if it follows the first call
+// synchronously, or if it comes from another place in a file that has not changed.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";

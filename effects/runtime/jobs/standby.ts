@@ -33,6 +33,17 @@
 //   its note replaced or gone, with the fallback in use   stands by
 //
 // `core/leadership/holder.ts` has the decisions. An error never counts as a free lock (`platform/shortage.ts`).
+//
+// Besides the failures in the first table, workers must rely on the note in these cases:
+// - The holder has been blocked ever since the first worker without `flock` arrived, or ever since its socket was
+//   deleted, so it has had no chance to open one.
+// - A standby runs in Bun 1.4, and over 500 standbys have started during one block of the holder. The socket's queue is
+//   then full, which that version reports like a closed socket.
+// - A worker starts only after the holder was killed, and cannot prove that the dead socket was that holder's, because
+//   the machine has restarted meanwhile, or because either worker runs in Deno without `-A`.
+//
+// If a replaced holder is paused between its check and a write, that one write still happens. Holders before 0.11.0 do
+// not look for the two traces, and workers before 0.9.0 do not leave them.
 import * as O from "fp-ts/lib/Option.js";
 import { hasLiveRival } from "../../../core/leadership/holder.ts";
 import { type Clock, wait } from "../clock/clock.ts";

@@ -1,4 +1,7 @@
 // Counts the warnings and errors that pass through a logger, so that the screens can show whatever keeps going wrong.
+//
+// An error is shown from its third occurrence, and a warning must also have recurred for 3 s. The note disappears after
+// three times the usual interval without a recurrence, but after at least 15 s and at most an hour.
 import type { Clock } from "../clock/clock.ts";
 import { containLogger } from "./contain.ts";
 import { boundedFields, summarizeError } from "./error_fields.ts";

@@ -1,5 +1,10 @@
 // The fence of a job: an integer that grows with every leader. Terms start again in a recreated cluster, so it counts
 // from a base, the time of the cluster's first job.
+//
+// From cluster version 4, `runOnLeader` logs `fence base N` once, where N is Unix milliseconds. A store with a job logs
+// N as the token of an empty commit by writer 0. In version 4, a fence is N plus the term. From version 5, it is 2N
+// plus the term. After a restore or a recovery, the term is itself a date, and the fence is the term plus the greater
+// of N and the term.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../clock/clock.ts";

@@ -5,6 +5,10 @@
 //
 // Before cluster version 4 the log held actions, which every replica passed to the reducer. Those still apply until the
 // first `Part` seals the log. The first commit contains the whole state, so it never depends on their replay.
+//
+// A command is a line of JSON with the fields of `Part`, and then up to 256 Ki characters of a commit. A commit is JSON
+// with one patch per action (`json_patch.ts`). A snapshot is the table of `serialize` in `frozen_json.ts`, whose row 0
+// holds the state, and from cluster version 4 also the revision and the idempotency keys.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";

@@ -9,7 +9,11 @@
 // 8 time, index, key, command                        the same, with its arrival (since cluster version 5)
 // ```
 //
-// A follower may prefix it with a tag, of kind 7, and the leader then with a timestamp, of kind 5 or 6 (`stamp.ts`).
+// An entry of kind 8 is rejected if an earlier attempt could have expired since its arrival. If the proposing node has in
+// fact evicted no key that recent, it proposes the command again with a new arrival.
+//
+// A follower prefixes the first entry of a forwarded batch with a tag, of kind 7, to find the batch in the log. The
+// leader may then prefix a timestamp, of kind 5 or 6 (`stamp.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -3,6 +3,10 @@
 //
 // Session expiry uses a separate `age`, which each timestamp advances by at most a tenth of the retention period, so
 // that a clock jump cannot expire sessions early.
+//
+// The system record `time` holds the log time, the age, the retention, the number of resets and the reply cache limit.
+// The record of a session ends with the age at which it was last used. In older records, a missing number of resets or
+// age is 0.
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Arrival } from "./envelope.ts";

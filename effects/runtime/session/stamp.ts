@@ -4,6 +4,9 @@
 // 5 time, rememberMs, data                       basic, since cluster version 2
 // 6 time, rememberMs, resets, replyBytes, data   extended, since cluster version 3
 // ```
+//
+// `time` has six bytes, and the other numbers are varints. The leader stamps the first entry of a batch, at most every
+// 10 ms.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

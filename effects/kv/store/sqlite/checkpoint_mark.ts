@@ -17,6 +17,10 @@
 // | is gone          | has the generation of that result, but other pages     | reports that it cannot verify  |
 // | is gone or short | lacks that result otherwise                            | reports corruption             |
 // | is gone or short | cannot be compared, because 0.9.0 has written the mark | reports that it cannot verify  |
+//
+// The mark has 512 bytes. The first 32 hold the WAL's salt and size at the last checkpoint, whether that checkpoint has
+// ended, and the durable index. Until it has ended, the rest holds its result: the checksums of up to 59 pages, and the
+// sum of the database's `schema_version` and its `user_version`, which counts commits.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { isMissing } from "../../../runtime/disk/unlinked.ts";

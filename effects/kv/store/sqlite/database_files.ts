@@ -3,6 +3,9 @@
 // The store uses one database, `pairs-N.db`. A restore writes `pairs-M.db.part`, with the next number that no file has,
 // and commits it by renaming. An operator may keep copies under similar names, so the store records which numbers are
 // its own, and deletes no others. `find_database.ts` decides what to open if that record is missing.
+//
+// The record, `pairs-0.db-current`, is a line of numbers, padded to 512 bytes: the database in use, the one that a
+// restore is building or 0, and the replaced ones that are not deleted yet.
 import fs, { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";

@@ -3,6 +3,13 @@
 // A log has no identity of its cluster, and separate runs use the same ids and begin with the same messages. Joining two
 // of them would show two leaders in one term. So only a message that exactly one file sent ties two logs together, and
 // logs that could belong to either of two runs stay apart.
+//
+// - Files of different nodes are one run if each node receives messages that the other's reducer has sent. For a
+//   further file of such a run, one direction is enough.
+// - If most nodes restart with an empty state, and receive no message from a node that has kept running, the cluster
+//   was created again.
+// - A later file of a node continues its run only if it starts from a stored state, and not if several nodes' files
+//   start with other entries than those nodes had committed.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { entriesMatch } from "../../checks/invariants/entries.ts";

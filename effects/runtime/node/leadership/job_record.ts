@@ -1,5 +1,12 @@
 // Records this process's runs of the job, and combines them with the peers' reports into the job's status. It only
 // observes: nothing here influences where the job runs.
+//
+// `failing` and `restarting` end after ten seconds without another failure or abort, or after twice the duration of the
+// last interrupted run if that had lasted more than five seconds. A single further failure does not bring them back. A
+// run whose `dispatch` times out during a rollout of `appVersion` has not failed.
+//
+// A deploy that kills processes must not look like a job that crashes them. A deploy can explain dead leaders if a
+// follower has restarted too, if there is only one server, or if the servers died in turn and each at most twice.
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";

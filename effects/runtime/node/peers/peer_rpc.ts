@@ -6,6 +6,9 @@
 //                                             moved: id, address; clients: id, number, names and addresses
 // response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
 // ```
+//
+// Handshake 1.3 adds the requests for probes, time resets, reads with a term, profile updates and forced membership
+// changes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

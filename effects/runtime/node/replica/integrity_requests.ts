@@ -1,4 +1,6 @@
 // Peer requests for integrity checks and repairs. They start with a zero byte, which no leader request does.
+//
+// They ask for digests, for lost log entries, or for a repair snapshot, which is sent with term 0.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";

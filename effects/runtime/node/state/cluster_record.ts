@@ -1,5 +1,16 @@
 // The cluster record: the replicated facts about a cluster beyond its Raft configuration. Updates travel in the context
 // of configuration changes, and every snapshot includes the whole record.
+//
+// From cluster version 3, the context is an empty list and a JSON string: the lineage (id, origin, epoch), versions,
+// addresses, incarnations, pending promotions and removed ids. Before that, it is a list of numbers and strings:
+//
+// ```text
+// id          the node's peer address
+// 2^40 + id   empty: promote this learner once it has caught up
+// 2^41 + id   the identity of the node's data directory
+// ```
+//
+// The system record `members` holds the configuration, the addresses and the remaining facts.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Change, ConfChange } from "../../../../core/conf_change.ts";

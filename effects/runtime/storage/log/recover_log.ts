@@ -307,7 +307,7 @@ function clear(file: DiskFile, from: number, to: number): void {
 }
 
 // The sync mark is a small file that is overwritten after each fsync of the log, before the write is acknowledged. It
-// holds the synced position and a copy of the metadata.
+// holds the synced position, the first index of recent terms, and a copy of the metadata (the parts 2 and 5 to 8).
 //
 // Without it, a corrupt last record would look like a torn write. With it, recovery also knows which entries and which
 // vote were lost, as in protocol-aware recovery.

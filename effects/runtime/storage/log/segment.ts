@@ -7,6 +7,8 @@
 // ```
 //
 // `size` is the preallocated size, so a shorter file must have been truncated externally.
+//
+// Segments of up to 16 MiB are zero-filled in advance, and deleted once they are fully compacted.
 import type { Bytes } from "../../../../core/entry.ts";
 import { Reader } from "../../wire/reader.ts";
 import { FORMATS, type Version } from "../../wire/version.ts";
