@@ -2,10 +2,12 @@
  * Feature flags on three processes. Clients read the flags from any process and are notified of changes:
  *
  *     deno add npm:hono
- *     deno run -A feature_flags.ts 1      # and 2 and 3, in other terminals
+ *     deno run -A feature_flags.ts 1
  *     curl -X PUT http://127.0.0.1:8001/flags/new-checkout/on
  *     curl http://127.0.0.1:8002/flags
  *     curl -N http://127.0.0.1:8003/changes
+ *
+ * Start the processes 1, 2 and 3 in separate terminals before you send requests.
  *
  * `/changes` starts with all earlier changes. A client that reconnects to any process with `Last-Event-ID` receives
  * each change exactly once.

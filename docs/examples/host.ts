@@ -1,11 +1,14 @@
 // A complete host around the reducer: a replicated key-value store with files, WebSockets on loopback, snapshots and
 // membership changes. Copy it together with the directory host/. docs/guides/own-host.md explains both.
 //
-//   deno run -A host.ts 1 --new                # and 2 and 3, in other terminals; omit --new at later starts
-//   curl -L localhost:7101/kv -d colour=red    # each line of the body is one command
+//   deno run -A host.ts 1 --new
+//   curl -L localhost:7101/kv -d colour=red
 //   curl -L localhost:7101/kv/colour
 //   deno run -A host.ts 4 --new
-//   curl -L -X PUT localhost:7101/members/4    # DELETE removes a member
+//   curl -L -X PUT localhost:7101/members/4
+//
+// Start the nodes 1, 2 and 3 in separate terminals, and omit --new at later starts. Each line of a request's body is one
+// command. DELETE removes a member.
 //
 // With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`.
 import * as raft from "@raftfold/raftfold/core";

@@ -1,8 +1,10 @@
 /**
  * A job queue on three processes, each with a node, a worker and an HTTP port for producers:
  *
- *     deno run -A job_queue.ts 1      # and 2 and 3, in other terminals
+ *     deno run -A job_queue.ts 1
  *     curl -d '{"type":"add","task":"cat.png"}' http://127.0.0.1:8001/propose
+ *
+ * Start the processes 1, 2 and 3 in separate terminals before you send requests.
  *
  * A worker leases a task for five seconds. When the lease expires, another worker gets the task and the first worker's
  * result is rejected. A crash therefore loses no task, and each task counts as finished once.

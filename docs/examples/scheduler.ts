@@ -1,8 +1,10 @@
 /**
  * A scheduler on three processes: the leader runs periodic jobs.
  *
- *     deno run -A scheduler.ts 1      # and 2 and 3, in other terminals
+ *     deno run -A scheduler.ts 1
  *     curl -d '{"type":"schedule","name":"report","everyMs":60000}' http://127.0.0.1:8001/propose
+ *
+ * Start the processes 1, 2 and 3 in separate terminals before you send requests.
  *
  * No run starts twice, because its start is committed first. If the leader crashes during a run, that run stays in the
  * `begun` list for inspection, and the next leader continues with the others.

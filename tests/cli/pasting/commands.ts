@@ -1,4 +1,5 @@
-// Finds the shell commands that a reader may copy from the manual, the entry points' doc comments and `--help`.
+// Finds the shell commands that a reader may copy from the manual, its examples, the entry points' doc comments and `--help`.
+import { readdirSync } from "node:fs";
 import project from "../../../deno.json" with { type: "json" };
 import { main } from "../../../effects/cli.ts";
 import { readPages, ROOT } from "../../examples/manual.ts";
@@ -68,6 +69,19 @@ function readInlineCommands(): Command[] {
   });
 }
 
+/** The example programs show their commands as indented lines of comments. */
+function readCommandsOfExamples(): Command[] {
+  const paths = readdirSync(new URL("docs/examples", ROOT), { recursive: true }).map((name) => `docs/examples/${name}`);
+  return paths.filter((path) => path.endsWith(".ts")).flatMap((path) => {
+    const source = Deno.readTextFileSync(new URL(path, ROOT));
+    return Array.from(source.matchAll(/^(?:\/\/| \*) {3,}(.*)/gm), ({ 1: text, index }) => ({
+      place: placeOf(path, source, index),
+      text,
+      isInline: false,
+    })).filter(({ text }) => PROGRAM.test(text));
+  });
+}
+
 async function helpOf(...command: readonly string[]): Promise<string> {
   const output = new CapturedOutput();
   await main([...command, "--help"], output);
@@ -86,5 +100,5 @@ export async function readHelpExamples(): Promise<Command[]> {
 }
 
 export function readDocumentedCommands(): Command[] {
-  return [...readBlocks().flatMap(commandsInBlock), ...readInlineCommands()];
+  return [...readBlocks().flatMap(commandsInBlock), ...readInlineCommands(), ...readCommandsOfExamples()];
 }
