@@ -112,7 +112,7 @@
  * - One Raft group holds all data, and every voter has a full copy. There is no sharding, no tolerance of malicious
  *   nodes and no encryption on disk.
  * - Without certificates or a token, ports listen only on loopback, unless you opt out.
- * - It has been run on Linux, but not on a real Windows, on macOS or in Kubernetes.
+ * - Only Linux is fully tested. "Platforms" in `docs/guides/installing.md` says what has run where.
  *
  * ## The manual
  *
