@@ -70,6 +70,11 @@ export function describeDiagnosis({ causes, isProven }: Diagnosis): string {
   return others.length === 0 ? first.text : `${first.text} Otherwise, possibly ${listCauses(others)}`;
 }
 
+/** The line of a report that gives a `cause`, as `describeDiagnosis` words it. */
+export function causeLine(cause: string, subject?: string): string {
+  return `Usual cause${subject === undefined ? "" : ` of ${subject}`}: ${cause}`;
+}
+
 function listCauses(causes: Diagnosis["causes"]): string {
   if (causes.length === 1) return `this: ${causes[0].text}`;
   return `one of these: ${causes.map(({ text }, i) => `(${i + 1}) ${text}`).join(" ")}`;

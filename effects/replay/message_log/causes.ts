@@ -83,6 +83,14 @@ export function withCauses(findings: Findings, sendings: readonly Sending[] = []
   return { ...findings, violations: findings.violations.map((found) => diagnosed.get(found) ?? found) };
 }
 
+/** The history of the last events in a log of `fuzz`, or null if the log has no Raft group. */
+export function latestHistoryIn(findings: Findings, sendings: readonly Sending[]): History | null {
+  const group = findings.story.groups.at(-1);
+  if (group === undefined) return null;
+  const { length } = group.events;
+  return historyOf(findings, group, Math.max(0, length - DRIVEN_WINDOW), length, sendings);
+}
+
 /** Applies what the hints and the kind of log say about a violation. */
 function inContext(
   suspects: readonly Suspect[],

@@ -32,6 +32,13 @@ export interface RunSettings {
   readonly hasUnrequestedEvenSize?: boolean;
 }
 
+export interface Thrown {
+  readonly node: number;
+  readonly error: unknown;
+  /** The line of the message that the node was handling. */
+  readonly input: string | null;
+}
+
 /** One life of a node, from a start to its crash. */
 interface Instance {
   readonly host: RaftHost;
@@ -57,8 +64,8 @@ export class Cluster {
   readonly lines: readonly string[];
   /** The proposals and faults so far, in words. */
   readonly story: string[] = [];
-  /** The first error of a node. It ends the run. `input` is the line of the message that it was handling. */
-  thrown: { readonly node: number; readonly error: unknown; readonly input: string | null } | null = null;
+  /** The first error of a node. It ends the run. */
+  thrown: Thrown | null = null;
   /** The nodes that have crashed at least once. */
   readonly crashed: Set<number> = new Set();
   /** The latest error of `propose` on each node. */

@@ -121,14 +121,21 @@ export async function investigate(
   // If the same schedule can pass by chance, a pass without compaction shows nothing.
   const failsAgain = check(again).rule === original.verdict.rule;
   const { compactions, transcript } = best.run.cluster.machines;
-  if (failsAgain && compactions > 0 && !transcript.isOwn && !COUNTING_RULES.includes(best.verdict.rule)) {
+  const explanation = best.verdict.explain();
+  // A compaction is often only the first step that reads the entries which an append has truncated.
+  const mayNeedCompaction = !COUNTING_RULES.includes(best.verdict.rule) &&
+    explanation.causeIds[0] !== "truncation-without-conflict";
+  if (failsAgain && compactions > 0 && !transcript.isOwn && mayNeedCompaction) {
     const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots" && type !== "compact");
     if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
   }
   const shrunk = best.schedule.length === schedule.length
     ? "The schedule could not be shrunk, so most of its faults may be irrelevant."
     : `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
-  const failure = failureOf(settings.seed, best.run, best.verdict, [shrunk, ...remarks]);
+  const failure = failureOf(settings.seed, best.run, { ...best.verdict, explain: () => explanation }, [
+    shrunk,
+    ...remarks,
+  ]);
   if (!repeats) UNREPEATABLE.add(failure);
   return failure;
 }

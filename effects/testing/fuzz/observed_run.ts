@@ -27,6 +27,8 @@ interface Transmission {
   readonly sent: Moment;
   /** Its first delivery, or null if it was lost. */
   arrived: Moment | null;
+  /** The delivery of its last copy. */
+  lastArrived?: Moment;
   /** Whether an equal message was sent before. */
   readonly isRepeat: boolean;
 }
@@ -141,6 +143,7 @@ export class ObservedRun {
 
   #deliver(envelope: Envelope, moment: Moment): void {
     for (const message of this.#byEnvelope.get(envelope) ?? []) {
+      message.lastArrived = moment;
       if (message.arrived !== null) continue;
       message.arrived = moment;
       if (!("kind" in message)) continue;

@@ -1,14 +1,6 @@
 // Decides whether a run failed, and explains why.
 import * as E from "fp-ts/lib/Either.js";
-import {
-  type Cause,
-  causeIds,
-  describeDiagnosis,
-  diagnose,
-  type Diagnosis,
-  NO_DIAGNOSIS,
-  possibleIf,
-} from "../../replay/checks/diagnosis.ts";
+import { causeIds, causeLine, describeDiagnosis } from "../../replay/checks/diagnosis.ts";
 import type { GapKind } from "../../replay/checks/safety/gaps.ts";
 import type { SafetyRule } from "../../replay/checks/safety/rules.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
@@ -20,7 +12,8 @@ import { describeFindings } from "../../replay/message_log/report.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { nodesInWords } from "../../runtime/words.ts";
-import type { Cluster } from "./cluster.ts";
+import type { Cluster, Thrown } from "./cluster.ts";
+import { reasonForError } from "./error_cause.ts";
 import { adviceOn } from "./field_advice.ts";
 import { mistakeOfError, mistakeOfViolation, reasonForHost } from "./host_cause.ts";
 import { ObservedRun } from "./observed_run.ts";
@@ -74,43 +67,22 @@ const UNKNOWN_FORMAT = "The messages were not recognized, so only applied comman
 const UNKNOWN_VERDICTS =
   "Some responses have no field such as success, so votes and acknowledgements were not checked.";
 
-/** The message on which a node has thrown, with the index that it ends at or follows, and the node's own indexes. */
-interface Input {
-  readonly type: "Append" | "InstallSnapshot";
-  readonly index: number;
-  readonly applied: number;
-  readonly snapshot: number;
-}
-
-const STALE_INPUTS: readonly Cause<Input>[] = [{
-  id: "stale-snapshot-installed",
-  when: ({ applied, index, type }) => possibleIf(type === "InstallSnapshot" && index < applied),
-  text: ({ applied, index }) =>
-    `This snapshot ends at index ${index}, but the node has reached index ${applied}. ` +
-    "Ignore a late or duplicated snapshot, whose index is not above the commit index.",
-}, {
-  id: "compacted-entry-read",
-  when: ({ index, snapshot, type }) => possibleIf(type === "Append" && snapshot > 0 && index < snapshot),
-  text: ({ index, snapshot }) =>
-    `This append follows index ${index}, but the node has compacted its log up to index ${snapshot}. ` +
-    "Answer such an append without reading the compacted entries.",
-}];
-
 /** `trustsResponses` is false if the checker may take a refusal for consent. */
 export function verdictOn(run: Run, trustsResponses: boolean): Verdict {
   const { churn, cluster, stall } = run;
+  const { thrown } = cluster;
   const checked = E.map((all: Findings) => withoutEvenCommits(all, cluster))(findingsIn(cluster.lines));
   const findings = E.isLeft(checked)
     ? null
     : withoutUnwrittenParts(trustsResponses ? checked.right : withoutResponses(checked.right), cluster);
   // A violation comes first, because it may be what made a node throw or stall.
   const first = findings?.violations.at(0);
-  const fails = first !== undefined || cluster.thrown !== null || churn !== undefined || stall !== null;
+  const fails = first !== undefined || thrown !== null || churn !== undefined || stall !== null;
   const gap = gapIn(cluster, fails && findings !== null ? withoutOwnGaps(findings) : findings, trustsResponses);
   if (findings !== null && first !== undefined) {
     return { rule: first.rule, gap, line: first.line, explain: () => explainViolation(cluster, findings) };
   }
-  if (cluster.thrown !== null) return { rule: "exception", gap, explain: () => explainError(cluster, findings) };
+  if (thrown !== null) return { rule: "exception", gap, explain: () => explainError(cluster, thrown, findings) };
   if (churn !== undefined) {
     return {
       rule: "unstable-leader",
@@ -146,48 +118,43 @@ function explainViolationOfHost(cluster: Cluster, findings: Findings): Explanati
   return { lines, causeIds: causeIds(diagnosis) };
 }
 
-function explainError(cluster: Cluster, findings: Findings | null): Explanation {
-  const { machines, network, thrown } = cluster;
+function explainError(cluster: Cluster, thrown: Thrown, findings: Findings | null): Explanation {
   // A host may fail before its first message shows that it runs the reducer.
-  if (thrown !== null && (machines.transcript.isOwn || network.sent === 0)) {
+  if (cluster.machines.transcript.isOwn || cluster.network.sent === 0) {
     const run = new ObservedRun(cluster);
     const suspected = mistakeOfError(run, thrown.node, thrown.error, textOf(thrown.error));
-    const { diagnosis, hint } = reasonForHost(run, suspected);
-    const cause = diagnosis.causes.length === 0 ? [] : [describeUsualCause(diagnosis)];
-    const lines = [...describeError(cluster), ...linesOfHint(hint, findings, cluster), ...cause];
-    return { lines, causeIds: causeIds(diagnosis) };
+    return explanationOf(describeError(cluster), reasonForHost(run, suspected), findings, cluster);
   }
-  const diagnosis = diagnoseThrown(cluster);
-  const causes = diagnosis.causes.length === 0 ? linesOf(findings, cluster) : [describeUsualCause(diagnosis)];
-  return { lines: [...describeError(cluster), ...causes], causeIds: causeIds(diagnosis) };
+  return explanationOf(describeError(cluster), reasonForError(cluster, thrown, findings), findings, cluster);
 }
 
 function explainChurn(cluster: Cluster, churn: Churn, findings: Findings | null): Explanation {
-  const { diagnosis, hint } = reasonForChurn(cluster, churn, findings?.hints ?? []);
-  const lines = [
-    describeChurn(churn),
-    ...linesOfHint(hint, findings, cluster),
-    describeUsualCause(diagnosis),
-  ];
-  return { lines, causeIds: causeIds(diagnosis) };
+  return explanationOf(
+    [describeChurn(churn)],
+    reasonForChurn(cluster, churn, findings?.hints ?? []),
+    findings,
+    cluster,
+  );
 }
 
 function explainStall({ cluster, followsTrials }: Run, stall: Stall, findings: Findings | null): Explanation {
   const hasApplied = followsTrials || cluster.machines.hasAppliedCommand;
-  const { diagnosis, hint } = reasonForStall(cluster, stall, findings?.hints ?? []);
   const refusals = [...cluster.refusals].map(([id, error]) => `On node ${id}, propose last threw: ${textOf(error)}`);
-  const lines = [
-    describeStall(cluster, stall),
-    ...linesOfHint(hint, findings, cluster),
-    ...describeUncaughtLosses(cluster),
-    `Usual cause of no progress: ${describeDiagnosis(diagnosis)}`,
-    ...hasApplied ? [] : refusals,
-  ];
-  return { lines, causeIds: causeIds(diagnosis) };
+  const failure = [describeStall(cluster, stall), ...describeUncaughtLosses(cluster), ...hasApplied ? [] : refusals];
+  const reason = reasonForStall(cluster, stall, findings?.hints ?? []);
+  return explanationOf(failure, reason, findings, cluster, "no progress");
 }
 
-function describeUsualCause(diagnosis: Diagnosis): string {
-  return `Usual cause: ${describeDiagnosis(diagnosis)}`;
+/** A failure that breaks no rule, then what the run shows about it, and then its causes. */
+function explanationOf(
+  failure: readonly string[],
+  { diagnosis, hint }: Reason,
+  findings: Findings | null,
+  cluster: Cluster,
+  subject?: string,
+): Explanation {
+  const lines = [...failure, ...linesOfHint(hint, findings, cluster), causeLine(describeDiagnosis(diagnosis), subject)];
+  return { lines, causeIds: causeIds(diagnosis) };
 }
 
 function linesOf(findings: Findings | null, cluster: Cluster): readonly string[] {
@@ -267,15 +234,6 @@ function gapIn(cluster: Cluster, findings: Findings | null, trustsResponses: boo
 /** An error such as `new NotLeader()` has only its class. */
 function textOf(error: unknown): string {
   return isInstance(error, Error) ? reasonOf(error) || error.constructor.name : reasonOf(error);
-}
-
-/** A stack shows where a node failed, but not that its input was older than its state. */
-function diagnoseThrown({ machines, reader, thrown }: Cluster): Diagnosis {
-  if (!thrown?.input) return NO_DIAGNOSIS;
-  const message = reader.messageIn(thrown.input);
-  if (message?.type !== "InstallSnapshot" && message?.type !== "Append") return NO_DIAGNOSIS;
-  const { index } = message.type === "Append" ? message.prev : message.snapshot;
-  return diagnose(STALE_INPUTS, { type: message.type, index, ...machines.indexesOf(thrown.node) });
 }
 
 function describeError({ thrown }: Cluster): readonly string[] {

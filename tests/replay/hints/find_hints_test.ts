@@ -170,6 +170,18 @@ describe("hints about replication", () => {
     ]);
   });
 
+  it("blame a lost entry only on what has reached the follower since", () => {
+    const causeAfter = (...between: Lines): string => {
+      const rejections = repeat(5, () => exchange("Append", 1, 3, 1, "log_term:1 index:2 commit:1", "reject:true"));
+      const lines = [...HEALTHY, ...replicate(3, 2), ...between, ...rejections];
+      return right(checkLog(inTest("FAIL", lines))).hints.find(({ kind }) => kind === "lost-data")?.cause ?? "";
+    };
+    const snapshot = message("Snapshot", 1, 3, 1, "snapshot:<metadata:<index:1 term:1 > >");
+    assertMatch(causeAfter(snapshot), /^Possibly this: A snapshot removes acknowledged entries/);
+    assertMatch(causeAfter(...replicate(3, 1)), /^Possibly this: A follower deletes entries that do not conflict/);
+    assertMatch(causeAfter(), /^Possibly one of these: \(1\) The log is not persisted.* \(2\) The follower's check/);
+  });
+
   it("name repeated snapshots, unanswered appends and a dropped proposal", () => {
     const snapshot = message("Snapshot", 1, 3, 1, "snapshot:<metadata:<index:1 term:1 > >");
     assertEquals(hintsIn([...HEALTHY, ...repeat(9, () => [snapshot])]), ["snapshot-repeated"]);

@@ -45,12 +45,14 @@ export type Bug =
   | "always truncates"
   | "never truncates"
   | "repeats the last entry of an append"
+  | "sends the first entry of an append twice"
   | "never goes back"
   | "sends entries only with a new command"
   | "believes every commit index"
   | "commits older terms"
   | "commits with a minority"
   | "matches its own length"
+  | "matches its own length, but keeps nextIndex right"
   | "sorts match indexes as strings"
   | "keeps its match indexes"
   | "counts stale acknowledgements"
@@ -60,6 +62,8 @@ export type Bug =
   | "installs stale snapshots"
   | "compares a snapshot with its own"
   | "drops a matching suffix"
+  | "drops entries for a late snapshot, and never gets them again"
+  | "truncates applied entries, and fails later"
   | "keeps a conflicting suffix"
   | "does not apply a snapshot"
   | "keeps its applied index after a snapshot"
@@ -130,6 +134,9 @@ class PaperRaft {
   }
 
   checkTimer(): void {
+    if (this.#commit > this.#state.log.length && this.#has("truncates applied entries, and fails later")) {
+      throw new RangeError("index out of range");
+    }
     if (this.host.clock.now() < this.#deadline) return;
     if (this.#role === "leader") {
       if (!this.#has("sends no heartbeats")) this.#broadcast();
@@ -241,6 +248,10 @@ class PaperRaft {
       if (log[prevLogIndex + i]?.term !== entry.term && !this.#has("never truncates")) log.length = prevLogIndex + i;
       log[prevLogIndex + i] ??= entry;
     });
+    if (this.#has("truncates applied entries, and fails later")) {
+      const end = prevLogIndex + entries.length;
+      if (end >= base && end < this.#commit) log.length = end;
+    }
     if (entries.length > 0 && !this.#has("does not persist appended entries")) this.#persist();
     if (this.#has("ignores the commit index of its leader")) return true;
     this.#commitTo(Math.min(leaderCommit, prevLogIndex + entries.length));
@@ -250,6 +261,9 @@ class PaperRaft {
   #install({ data, lastIncludedIndex: index, lastIncludedTerm: term }: SnapshotRequest): void {
     this.#role = "follower";
     this.#resetTimer();
+    if (index === this.#state.base && this.#has("drops entries for a late snapshot, and never gets them again")) {
+      this.#state.log.length = index;
+    }
     const held = this.#has("compares a snapshot with its own") ? this.#state.base : this.#commit;
     if (index <= held && !this.#has("installs stale snapshots")) return;
     const keepsSuffix = this.#termAt(index) === term
@@ -348,17 +362,25 @@ class PaperRaft {
     if (this.#has("repeats the last entry of an append")) {
       entries.fill({ ...entries[entries.length - 1], index: prevLogIndex + entries.length });
     }
+    const end = prevLogIndex + entries.length;
+    if (this.#has("sends the first entry of an append twice") && entries.length > 0) {
+      entries.unshift(entries[0]);
+      entries.forEach((entry, i) => entries[i] = { ...entry, index: prevLogIndex + Math.max(1, i) });
+    }
     const leaderCommit = this.#has("never announces a commit") ? 0 : this.#commit;
     this.ask(to, { term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit }, (reply) => {
       this.#observeResponse(reply);
       if (this.#role !== "leader" || (this.#state.term !== term && !this.#has("counts stale acknowledgements"))) return;
       if (!reply.success) {
-        if (!this.#has("never goes back")) this.#next[to] = Math.max(1, prevLogIndex);
+        const lowest = this.#has("drops entries for a late snapshot, and never gets them again")
+          ? this.#match[to] + 1
+          : 1;
+        if (!this.#has("never goes back")) this.#next[to] = Math.max(lowest, prevLogIndex);
         return;
       }
-      const match = this.#has("matches its own length") ? log.length : prevLogIndex + entries.length;
-      this.#match[to] = Math.max(this.#match[to], match);
-      this.#next[to] = this.#match[to] + 1;
+      const keepsNext = this.#has("matches its own length, but keeps nextIndex right");
+      this.#match[to] = Math.max(this.#match[to], keepsNext || this.#has("matches its own length") ? log.length : end);
+      this.#next[to] = (keepsNext ? end : this.#match[to]) + 1;
       const sorted = [log.length, ...peers.map((id) => this.#match[id])].sort((a, b) => b - a);
       if (this.#has("sorts match indexes as strings")) sorted.sort().reverse();
       const index = sorted[

@@ -1,6 +1,7 @@
 // Tests that `fuzzRaft` finds a planted bug, names its cause first, and prints no cause that the bug refutes.
 import { assertEquals } from "@std/assert";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";
 import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
 import { CAUSE_IDS, FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzSubject, type StageOptions, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";
@@ -24,6 +25,8 @@ export interface PlantedRow {
   readonly isWarning?: true;
   /** Whether another schedule shows that such a bug is also unsafe, so that a default run must fail. */
   readonly isUnsafe?: true;
+  /** Whether the seed's run stalls, and `replay` must name the same cause first from its log alone. */
+  readonly isHinted?: true;
 }
 
 export interface Outcome {
@@ -50,7 +53,7 @@ export async function outcomeOf({ create, options }: PlantedRow, seeds?: readonl
 }
 
 function assertOutcome(
-  { cause, consistent = [] }: PlantedRow,
+  { cause, consistent = [], isHinted, seed }: PlantedRow,
   fails: boolean,
   { causes, failure, text }: Outcome,
 ): void {
@@ -63,6 +66,9 @@ function assertOutcome(
   if (failure === null) return;
   const proven = right(checkLog(failure.log)).violations.at(0)?.rule;
   assertEquals(proven, LIVENESS_RULES.includes(failure.rule) ? undefined : failure.rule, "replay has another verdict");
+  if (!isHinted || failure.seed !== seed) return;
+  const [{ diagnosis }] = right(findingsIn(failure.log.split("\n"))).hints;
+  assertEquals(diagnosis?.causes.at(0)?.id, cause, "replay has another cause");
 }
 
 /** A full run also checks that a default run finds each bug, and applies the row to that report too. */

@@ -2,7 +2,10 @@
 import { type Bug, withCalls, withMessages, withTinyKvMessages } from "./paper_raft.ts";
 import type { PlantedRow } from "./planted.ts";
 
-type Row = Omit<PlantedRow, "create" | "name" | "options"> & { readonly shape: typeof withCalls };
+type Row = Omit<PlantedRow, "create" | "name" | "options"> & {
+  readonly shape: typeof withCalls;
+  readonly nodes?: number;
+};
 
 const IN_ELECTIONS = {
   // A handler that steps down on an equal term would clear the vote just before it checks it.
@@ -119,6 +122,7 @@ const IN_REPLICATION = {
   "always truncates": { shape: withCalls, seed: 6, cause: "truncation-without-conflict" },
   "never truncates": { shape: withCalls, seed: 1, cause: "conflict-kept" },
   "repeats the last entry of an append": { shape: withTinyKvMessages, seed: 1, cause: "entries-aliased" },
+  "sends the first entry of an append twice": { shape: withTinyKvMessages, seed: 1, cause: "entry-sent-twice" },
   "never goes back": { shape: withCalls, seed: 1, cause: "next-index-not-lowered" },
   "sends entries only with a new command": {
     shape: withMessages,
@@ -128,17 +132,25 @@ const IN_REPLICATION = {
   },
   "believes every commit index": { shape: withCalls, seed: 1, cause: "commit-beyond-verified" },
   "commits older terms": { shape: withCalls, seed: 1, cause: "older-term-committed" },
-  // A match index that is set on sending would commit at the same response.
+  // A match index that is set on sending, or from the leader's own log, would commit at the same response.
   "commits with a minority": {
     shape: withCalls,
     seed: 1,
     cause: "commit-quorum-too-small",
-    consistent: ["match-index-without-ack"],
+    consistent: ["match-index-without-ack", "match-index-from-own-log"],
   },
   // With three nodes, a quorum of one would commit at the same response.
   "matches its own length": {
     shape: withCalls,
     seed: 1,
+    cause: "match-index-from-own-log",
+    consistent: ["commit-quorum-too-small"],
+  },
+  // With three nodes, this bug sends the same messages as a quorum of one.
+  "matches its own length, but keeps nextIndex right": {
+    shape: withMessages,
+    nodes: 5,
+    seed: 3,
     cause: "match-index-from-own-log",
     consistent: ["commit-quorum-too-small"],
   },
@@ -166,6 +178,17 @@ const IN_SNAPSHOTS = {
   "installs stale snapshots": { shape: withMessages, seed: 1, cause: "stale-snapshot-installed" },
   "compares a snapshot with its own": { shape: withMessages, seed: 5_000_000_003, cause: "stale-snapshot-installed" },
   "drops a matching suffix": { shape: withMessages, seed: 5_000_000_019, cause: "snapshot-drops-entries" },
+  "drops entries for a late snapshot, and never gets them again": {
+    shape: withMessages,
+    seed: 43,
+    isHinted: true,
+    cause: "snapshot-drops-entries",
+  },
+  "truncates applied entries, and fails later": {
+    shape: withMessages,
+    seed: 3,
+    cause: "truncation-without-conflict",
+  },
   "keeps a conflicting suffix": { shape: withMessages, seed: 5_000_000_029, cause: "snapshot-keeps-conflict" },
   "does not apply a snapshot": { shape: withMessages, seed: 1, cause: "snapshot-not-applied" },
   "keeps its applied index after a snapshot": { shape: withMessages, seed: 1, cause: "applied-index-after-snapshot" },
@@ -186,9 +209,9 @@ const IN_SNAPSHOTS = {
 /** The compiler rejects a bug without a row. */
 const ROWS: Readonly<Record<Bug, Row>> = { ...IN_ELECTIONS, ...IN_REPLICATION, ...IN_SNAPSHOTS };
 
-export const RAFT_BUGS: readonly PlantedRow[] = Object.entries(ROWS).map(([bug, { shape, ...row }]) => ({
+export const RAFT_BUGS: readonly PlantedRow[] = Object.entries(ROWS).map(([bug, { nodes, shape, ...row }]) => ({
   ...row,
   name: `a Raft ${bug}`,
   create: shape({ bug: bug as Bug }),
-  options: { exerciseSnapshots: bug in IN_SNAPSHOTS },
+  options: { exerciseSnapshots: bug in IN_SNAPSHOTS, ...nodes && { nodes } },
 }));

@@ -1,5 +1,5 @@
 /** A report of `fuzz` is readable, and its advice can be pasted. */
-import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes, fail } from "@std/assert";
 import { adviceOn, languageOf } from "../../../effects/testing/fuzz/field_advice.ts";
 import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
@@ -108,15 +108,21 @@ landingTest("with electionsOnly, a Raft is not blamed for a log that its vote re
   assertEquals((await fuzzRaft(create, { seeds: 2, electionsOnly: true })).seeds, 2);
 });
 
+releaseTest("an error that the run does not explain gets no cause", async () => {
+  const create = (host: RaftHost): FuzzedNode => ({ ...withMessages()(host), receive: () => fail("not written yet") });
+  const { message } = await assertRejects(() => fuzzRaft(create, { seeds: [1] }), FuzzFailure);
+  assertMatch(message, /failed: .*not written yet.*\nUsual cause: The log does not show one\.\n/s);
+});
+
 releaseTest("a report says that a leader has its own vote only if the log shows its campaign", async () => {
   const reportOn = async (create: (host: RaftHost) => FuzzedNode, seed: number) =>
     (await assertRejects(() => fuzzRaft(create, { seeds: [seed] }), FuzzFailure)).message;
   assertMatch(
     await reportOn(withTinyKvMessages({ bug: "keeps leading in a later term" }), 1),
-    /node \d leads term \d+ with no vote from another node, but needs 2/,
+    /node \d leads term \d+ with no vote from another node, but needs 2, its own vote included/,
   );
   assertMatch(
     await reportOn(withMessages({ bug: "wins with half of the votes" }), 6_000_000_001),
-    /node \d leads term \d+ with votes from only nodes \d and \d, but needs 3/,
+    /node \d leads term \d+ with votes from only nodes \d and \d, but needs 3, its own vote included/,
   );
 });

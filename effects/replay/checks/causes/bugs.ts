@@ -64,6 +64,8 @@ export const BUGS = {
     "The log is not persisted across a restart. Every append and truncation must be saved before the node answers, and read at its start.",
   "wrong-entries-sent":
     "The leader takes the entries or the previous entry of an append from the wrong place in its log. The entries must start at prevLogIndex + 1.",
+  "entry-sent-twice":
+    "The leader puts one entry into an append twice, as by joining two ranges of its log that overlap. Each index after prevLogIndex must appear once.",
   "entries-aliased":
     "The entries of a message share memory with a loop variable or with the log. Each message needs its own copies.",
 

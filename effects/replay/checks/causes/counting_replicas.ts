@@ -73,11 +73,11 @@ export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit):
   const appends = ofType(history.sentBy(node), "Append").filter(({ message }) => message.term === term);
   const ledBy = history.firstAsLeader(node, term)?.sentBy ?? Infinity;
 
-  // nextIndex follows the match index, so the next append to a follower shows what the leader believes about it.
+  // nextIndex usually follows the match index, so the next append to a follower shows what the leader believes about it.
   const nextAppend = ({ message: { from } }: Ack): Transit<MessageOf<"Append">> | undefined =>
     appends.find(({ message, sentAfter }) => message.to === from && sentAfter >= by);
-  const short = latestOfEach(current.filter(({ message }) => !isRefusal(message)))
-    .filter((ack) => (nextAppend(ack)?.message.prev.index ?? commit) >= commit);
+  const short = latestOfEach(current.filter(({ message }) => !isRefusal(message)));
+  const jumped = short.filter((ack) => (nextAppend(ack)?.message.prev.index ?? commit) >= commit);
   const moments = isPrompt && history.knows.hasAllSends ? momentsOf(history) : [];
   /** Whether some leader does not commit an entry of its term that it would commit by this rule. */
   const isRefuted = (rule: (progress: Progress) => number): boolean =>
@@ -140,9 +140,14 @@ export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit):
   const isSorted = Number(asStrings[quorum - 1] ?? -Infinity) + indexOffset >= commit;
 
   // A stale acknowledgement would raise nextIndex too.
-  const showsJump = stale.length === 0 && short.some((ack) => nextAppend(ack) !== undefined) && !isPipelined(history);
+  const showsJump = stale.length === 0 && jumped.length >= missing &&
+    jumped.some((ack) => nextAppend(ack) !== undefined) && !isPipelined(history);
   const shown = [...stale, ...decisive, suspect("match-sorted-as-strings", isSorted), ...showsJump ? ownLog : []];
-  const general = [suspect("commit-quorum-too-small", !isQuorumRefuted), ...ownLog];
+  // A quorum that is too small would have been complete at an earlier acknowledgement, and not waited for a short one.
+  const sentAt = appends.find((one) => indexOfEnd(one) >= commit)?.sentBy ?? Infinity;
+  const hasWaited = isPrompt && short.at(-1) === responses.at(-1) &&
+    responses.slice(0, -1).some(({ at, message }) => at > sentAt && message.term === term && !isRefusal(message));
+  const general = [...hasWaited ? ownLog : [], suspect("commit-quorum-too-small", !isQuorumRefuted), ...ownLog];
   return [
     ...shown,
     // A leader that pipelines only at times makes the jump of nextIndex uncertain.

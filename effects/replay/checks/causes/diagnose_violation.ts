@@ -5,12 +5,12 @@ import { type BugId, isSupported, orElse, type Suspect, suspect } from "./bugs.t
 import { causesOfCommit } from "./counting_replicas.ts";
 import { causesOfElection } from "./counting_votes.ts";
 import {
-  aliasingSuspect,
   causesOfDifferentEntries,
   causesOfDivergence,
   causesOfFalseAck,
   causesOfMisorderedEntries,
   causesOfOverwrite,
+  causesOfRepeatedEntry,
 } from "./diverging_logs.ts";
 import { causesOfSharedVoter, causesOfStaleVote, causesOfTwoVotes } from "./granting_votes.ts";
 import type { Circumstances, Inquiry } from "./inquiry.ts";
@@ -41,7 +41,7 @@ const CAUSES: { readonly [Kind in ViolationKind]: (inquiry: Inquiry<Kind>) => re
     const isExact = history.messageAt(line, facts.node)?.message.type === "Append";
     return [suspect("older-term-committed", isExact && history.knows.hasAllSends ? "proven" : "possible")];
   },
-  "entries-differ": (inquiry) => orElse([aliasingSuspect(inquiry)], ...causesOfDifferentEntries(inquiry)),
+  "entries-differ": (inquiry) => orElse(causesOfRepeatedEntry(inquiry), ...causesOfDifferentEntries(inquiry)),
   "entries-out-of-order": causesOfMisorderedEntries,
   "wrong-snapshot-term": ({ facts: { node, snapshot }, history, line }) => {
     const { message, sentBy = Infinity } = history.messageAt(line, node) ?? {};
@@ -58,7 +58,7 @@ const CAUSES: { readonly [Kind in ViolationKind]: (inquiry: Inquiry<Kind>) => re
   "restore-goes-back": causesOfOlderRestore,
   "applied-again": causesOfRepeatedCommand,
   "apply-skipped": causesOfSkippedCommand,
-  "applied-differ": (inquiry) => orElse([aliasingSuspect(inquiry)], ...causesOfDivergence(inquiry)),
+  "applied-differ": (inquiry) => orElse(causesOfRepeatedEntry(inquiry), ...causesOfDivergence(inquiry)),
   "commits-differ": causesOfDivergence,
   "leader-lacks-commit": causesOfOverwrite,
   "traced-step": ({ facts }) => causesOfStep(facts.mistake, facts.step),

@@ -44,13 +44,18 @@ export function causesOfFalseAck({ facts, history, line }: Inquiry<"false-ack">)
   ];
 }
 
-export function causesOfMisorderedEntries({ facts, history }: Inquiry<"entries-out-of-order">): readonly Suspect[] {
-  const { indexes: [first, second], node } = facts;
+export function causesOfMisorderedEntries(inquiry: Inquiry<"entries-out-of-order">): readonly Suspect[] {
+  const { facts: { indexes: [first, second], node }, history, line } = inquiry;
+  const append = history.messageAt(line, node)?.message;
+  const { entries, prev } = append?.type === "Append" ? append : { entries: [], prev: { index: 0 } };
+  // A shared loop variable turns every entry into the last one.
+  const isAliased = first === second && entries.every(({ index }) => index === prev.index + entries.length);
   const copies = ofType(history.receivedBy(node), "Append")
     .filter(({ message }) => message.entries.some(({ index }) => index === second));
   return [
-    suspect("entries-aliased", first === second),
-    suspect("entries-stored-twice", copies.length > 1 || first !== second),
+    suspect("entries-aliased", isAliased),
+    suspect("entries-stored-twice", copies.length > 1 || (first !== second && !history.knows.hasAllDeliveries)),
+    suspect("entry-sent-twice", !isAliased),
   ];
 }
 
@@ -104,16 +109,27 @@ function mayHaveHeld(history: History, node: NodeId, index: number, term: number
 }
 
 /** Each command of `fuzz` is unique, so no correct append has one twice. Empty entries differ in their terms. */
-export function aliasingSuspect({ history, isDriven }: Inquiry): Suspect {
+export function causesOfRepeatedEntry({ history, isDriven }: Inquiry): readonly Suspect[] {
   const appends = ofType(isDriven ? history.all : [], "Append");
   const keyOf = ({ data, term }: Entry): string => `${term} ${digestOf(data)}`;
-  const singles = appends.flatMap(({ message: { entries } }) => entries.length === 1 ? entries : []);
+  const countOf = (entries: readonly Entry[]): number => new Set(entries.map(keyOf)).size;
+  const firsts = appends.flatMap(({ message }) => message.entries.slice(0, 1));
   // Otherwise the log may give every entry the same data, or none.
-  const showsCommands = new Set(singles.map(keyOf)).size > new Set(singles.map(({ term }) => term)).size;
-  const append = appends.find(({ message: { entries } }) =>
-    showsCommands && entries.length > 1 && entries[0].data.length > 0 && new Set(entries.map(keyOf)).size === 1
-  );
-  return suspectAt("entries-aliased", append, "all entries of this append have the same command");
+  if (countOf(firsts) <= new Set(firsts.map(({ term }) => term)).size) return [];
+  const append = appends.find(({ message: { entries } }) => {
+    const commands = entries.filter(({ data }) => data.length > 0);
+    return countOf(commands) < commands.length;
+  });
+  if (append === undefined) return [];
+  // A shared loop variable makes all entries of every append equal.
+  if (appends.every(({ message }) => countOf(message.entries) <= 1)) {
+    const isAlwaysTwice = appends.every(({ message }) => message.entries.length !== 1);
+    const id = isAlwaysTwice ? "entry-sent-twice" : "entries-aliased";
+    return [suspectAt(id, append, "all entries of this append have the same command")];
+  }
+  // A node that has received these entries may hold them twice, which its own causes cover.
+  const isOwn = append.message.entries.every(({ term }) => term === append.message.term);
+  return [suspectAt("entry-sent-twice", isOwn ? append : undefined, "this append has one command twice")];
 }
 
 export function causesOfDivergence(inquiry: Inquiry<"applied-differ" | "commits-differ">): readonly Suspect[] {

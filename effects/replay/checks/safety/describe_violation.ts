@@ -16,7 +16,8 @@ export function describeViolation(facts: ViolationFacts): string {
     case "leader-without-majority": {
       const { quorum, term, voters } = facts;
       const among = voters === null ? "" : ` of ${nodesInWords(voters)}`;
-      return `${node} leads term ${term} ${describeVotes(facts)}, but needs ${quorum}${among}`;
+      const own = voters === null || voters.includes(facts.node) ? ", its own vote included" : "";
+      return `${node} leads term ${term} ${describeVotes(facts)}, but needs ${quorum}${among}${own}`;
     }
     case "two-votes": {
       const [first, second] = [facts.first, facts.second].map((id) => describeCandidate(facts.node, id));

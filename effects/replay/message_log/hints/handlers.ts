@@ -275,9 +275,18 @@ function checkVotes(node: NodeId, calls: LazyList<Call>, run: Run, report: Repor
 
 /** A handler that trims its request before it is logged misplaces the entries of only some appends. */
 function checkEntryIndexes({ events }: LogGroup, report: Report): void {
-  const repeated = events.find(({ happened }) => "gap" in happened && happened.gap === "repeatedEntries");
+  const hasRepeat = ({ happened }: LogEvent): boolean => "gap" in happened && happened.gap === "repeatedEntries";
+  const lengthOf = (event: LogEvent): number => {
+    const message = messageOf(event);
+    return message?.type === "Append" ? message.entries.length : 0;
+  };
+  const repeated = events.find(hasRepeat);
   if (repeated !== undefined) {
-    report({ kind: "index-repeated" }, 1, 0, [[repeated.line, "the append"]]);
+    const leader = messageOf(repeated)?.from;
+    const hasFollowed = events.some((one) => one.line < repeated.line && one.node === leader && lengthOf(one) > 0);
+    const dependsOnLength = events.some((one) => lengthOf(one) === 1) &&
+      !events.some((one) => lengthOf(one) > 1 && !hasRepeat(one));
+    report({ kind: "index-repeated", hasFollowed, dependsOnLength }, 1, 0, [[repeated.line, "the append"]]);
   }
   const misplaced = events.filter(({ happened }) => "gap" in happened && happened.gap === "misplacedEntries");
   if (misplaced.length === 0) return;

@@ -60,6 +60,9 @@ const mayHaveRestarted = ({ mayHaveRestarted }: { readonly mayHaveRestarted: boo
 const LOST_BY_COMPACTION = possible<WrongRejection>("compaction-drops-entries", ({ hasCompacted }) => hasCompacted);
 const isAfterEntry = ({ prev }: WrongRejection): boolean => prev > 0;
 
+const isShortened = (facts: FactsOf<"acknowledged-index-rejected">): boolean =>
+  facts.hasShorterSnapshot || facts.hasShorterAppend;
+
 const CAUSES: { readonly [Kind in HintFacts["kind"]]: Causes<FactsOf<Kind>> } = {
   // What nodes report about themselves.
   "not-a-voter": [
@@ -145,10 +148,15 @@ const CAUSES: { readonly [Kind in HintFacts["kind"]]: Causes<FactsOf<Kind>> } = 
 
   // Replication.
   "acknowledged-index-rejected": [
+    possible("snapshot-drops-entries", (facts) => facts.isSimulated && facts.hasShorterSnapshot),
+    possible("truncation-without-conflict", (facts) => facts.isSimulated && facts.hasShorterAppend),
     DISK_LOST,
-    possible("log-not-persisted", (facts) => facts.isSimulated && facts.mayHaveRestarted),
-    possible("truncation-without-conflict", isSimulated),
-    possible("match-rejected", isSimulated),
+    possible("snapshot-drops-entries", (facts) => facts.hasShorterSnapshot),
+    possible(
+      "log-not-persisted",
+      (facts) => facts.isSimulated && facts.mayHaveRestarted && (facts.isDriven || !isShortened(facts)),
+    ),
+    possible("match-rejected", (facts) => facts.isSimulated && !isShortened(facts)),
   ],
   "appends-rejected": [
     possible("next-index-not-lowered", ({ prev }) => prev > 0),
@@ -199,7 +207,11 @@ const CAUSES: { readonly [Kind in HintFacts["kind"]]: Causes<FactsOf<Kind>> } = 
     possible("wrong-entries-sent"),
     allowed("other-index-base", "The entries' own indexes count from another base than prevLogIndex."),
   ],
-  "index-repeated": [possible("entries-misplaced"), possible("entries-aliased")],
+  "index-repeated": [
+    possible("entries-misplaced", (facts) => facts.hasFollowed),
+    possible("entries-aliased", (facts) => facts.dependsOnLength),
+    possible("entry-sent-twice"),
+  ],
   "wrong-last-entry": [possible("wrong-last-entry"), possible("entries-misplaced")],
   "wrong-prev-term": [
     possible("wrong-prev-term"),

@@ -70,7 +70,14 @@ interface Link {
 }
 
 type ReplicationFacts =
-  | Link & { readonly kind: "acknowledged-index-rejected"; readonly prev: number; readonly mayHaveRestarted: boolean }
+  | Link & {
+    readonly kind: "acknowledged-index-rejected";
+    readonly prev: number;
+    readonly mayHaveRestarted: boolean;
+    /** What has reached the follower since that entry, and ends before it. */
+    readonly hasShorterSnapshot: boolean;
+    readonly hasShorterAppend: boolean;
+  }
   | Link & { readonly kind: "appends-rejected"; readonly prev: number; readonly count: number }
   | Link & { readonly kind: "snapshot-repeated"; readonly count: number; readonly isAcknowledged: boolean }
   | Link & { readonly kind: "entries-not-sent"; readonly lastIndex: number }
@@ -138,7 +145,13 @@ export type HandlerFacts =
     /** Whether the candidate's log ends where the voter's does. */
     readonly isEqual: boolean;
   }
-  | { readonly kind: "index-repeated" }
+  | {
+    readonly kind: "index-repeated";
+    /** Whether the leader has received entries as a follower. */
+    readonly hasFollowed: boolean;
+    /** Whether exactly those appends have a repeated index that have several entries. */
+    readonly dependsOnLength: boolean;
+  }
   | { readonly kind: "misplaced-entries"; readonly misplaced: number; readonly appends: number }
   | { readonly kind: "wrong-last-entry"; readonly node: NodeId; readonly term: number; readonly last: EntryId }
   | {

@@ -2,6 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../../core/message.ts";
+import { endOf } from "../../checks/causes/history.ts";
 import { FORMATS } from "../formats.ts";
 import { type LogEvent, peerMessageOf } from "../log_event.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
@@ -39,8 +40,13 @@ class Follower {
   /** The highest acknowledged index, and its line. */
   match = 0;
   matchLine = 0;
+  /** The line on which that index reached the follower, and the same for `reached`. */
+  matchedLine = 0;
+  reachedLine = 0;
   /** The highest index that reached the follower since its last rejection. */
   reached = 0;
+  /** The latest snapshot and the latest append that end before an index that had reached it. */
+  readonly shorter = { InstallSnapshot: { end: Infinity, line: 0 }, Append: { end: Infinity, line: 0 } };
   /** The previous index of the latest append, and its line. */
   prev = 0;
   appendLine = 0;
@@ -188,6 +194,11 @@ class Leader {
     follower.unanswered.add(line);
     if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
     this.#sendsHeartbeats ||= message.type === "Heartbeat";
+    if (message.type !== "Heartbeat" && endOf(message).index < Math.max(follower.match, follower.reached)) {
+      // A rejected append changes no log.
+      const isRetry = message.type === "Append" && follower.isRejecting;
+      if (!isRetry) follower.shorter[message.type] = { end: endOf(message).index, line };
+    }
     if (message.type === "InstallSnapshot") {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
       follower.snapshotIndex = message.snapshot.index;
@@ -203,6 +214,7 @@ class Leader {
       if (entries.length > 0) follower.unansweredAppends.add(line);
       if (follower.isRejecting && prev.index >= follower.prev) follower.repeats.add(line);
       const reached = Math.max(follower.reached, prev.index + entries.length);
+      if (reached > follower.reached) follower.reachedLine = line;
       follower.reached = reached;
       follower.prev = prev.index;
       follower.appendLine = line;
@@ -218,7 +230,7 @@ class Leader {
     follower.openRejection = 0;
     follower.isRejecting = false;
     if (index <= follower.match) return follower.wasLagging ? follower.idle.add(line) : undefined;
-    Object.assign(follower, { match: index, matchLine: line, wasLagging: false });
+    Object.assign(follower, { match: index, matchLine: line, matchedLine: follower.reachedLine, wasLagging: false });
     follower.idle.reset();
     follower.snapshots.reset();
     const voters = this.#group.voters ?? this.#group.nodes;
@@ -267,10 +279,18 @@ class Leader {
         `${node} rejects the append`,
       ]];
       const mayHaveRestarted = this.#group.mayRestart(id, matchLine, repeats.last);
+      const [snapshotLine, shorterLine] = [follower.shorter.InstallSnapshot, follower.shorter.Append]
+        .map(({ end, line }) => end < match && line > follower.matchedLine ? line : 0);
+      const losses = { mayHaveRestarted, hasShorterSnapshot: snapshotLine > 0, hasShorterAppend: shorterLine > 0 };
       return prev > 0 && prev <= match
         ? [{
-          facts: { kind: "acknowledged-index-rejected", ...link, prev, mayHaveRestarted },
-          quotes: [[matchLine, `${node} acknowledges index ${match}`], ...quotes],
+          facts: { kind: "acknowledged-index-rejected", ...link, prev, ...losses },
+          quotes: [
+            [matchLine, `${node} acknowledges index ${match}`],
+            [snapshotLine, `${node} gets a snapshot that ends earlier`],
+            [shorterLine, `${node} gets an append that ends earlier`],
+            ...quotes,
+          ],
         }]
         : [{ facts: { kind: "appends-rejected", ...link, prev, count: repeats.count }, quotes }];
     }

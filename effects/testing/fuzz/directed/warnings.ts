@@ -3,7 +3,13 @@
 // A correct node may queue its input and output, drop late responses, ignore vote requests during a lease, or repeat a
 // request until it is answered. So these checks read only scripted situations, in which nothing is late, and
 // they give a node time to react.
-import { type Cause, describeDiagnosis, diagnose, type Diagnosis } from "../../../replay/checks/diagnosis.ts";
+import {
+  type Cause,
+  causeLine,
+  describeDiagnosis,
+  diagnose,
+  type Diagnosis,
+} from "../../../replay/checks/diagnosis.ts";
 import { possible } from "../../../replay/message_log/hints/bugs.ts";
 import { readable } from "../readable.ts";
 import type { Sent, Traffic } from "./traffic.ts";
@@ -206,7 +212,7 @@ export function describeWarning(warning: Warning, seed: number, size: number): s
       `  ${sentAt} ms, node ${from} to node ${to}: ${note}`,
       `    ${readable(body).replace(/\p{C}/gu, " ").slice(0, MAX_QUOTED_CHARS)}`,
     ]),
-    `  Usual cause: ${describeDiagnosis(warning.diagnosis)}`,
+    `  ${causeLine(describeDiagnosis(warning.diagnosis))}`,
   ].join("\n");
 }
 

@@ -193,6 +193,7 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
     to === node && response !== null && prev > 0 && acknowledgedBy(response) >= prev && sent.order < lowest.sent.order
   );
   const shorter = accepted?.response ? shorterAppendAfter(run, accepted.response, prev) : undefined;
+  const older = accepted?.response ? olderSnapshotAfter(run, accepted.response, prev) : undefined;
   const snapshot = run.snapshotOf(node);
   return {
     facts: {
@@ -216,6 +217,10 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
       [lineOf(lowest.response), `node ${node} rejects it`],
       [lineOf(accepted?.response), `node ${node} acknowledges that index`],
       [lineOf(shorter), `node ${node} accepts this append, which ends earlier, after it has sent its acknowledgement`],
+      [
+        older?.lastArrived?.line ?? 0,
+        `node ${node} gets this snapshot, which ends earlier, after it has sent its acknowledgement`,
+      ],
       [shown !== undefined && termAt(shown) !== prevTerm ? lineOf(shown) : 0, "the leader shows the entry's term"],
     ],
   };
@@ -230,10 +235,18 @@ function eventsSince(
   const { from: node, sent } = acknowledgement;
   return [
     ...(["crash", "compaction", "restore"] as const).filter((kind) =>
-      run.eventsOf(node, kind).some(({ order }) => order > sent.order)
+      run.eventsOf(node, kind).some(({ order }) => order > sent.order) ||
+      (kind === "restore" && olderSnapshotAfter(run, acknowledgement, index) !== undefined)
     ),
     ...shorterAppendAfter(run, acknowledgement, index) !== undefined ? ["shorterAppend" as const] : [],
   ];
+}
+
+/** A node may drop entries for a late snapshot without restoring it. */
+function olderSnapshotAfter({ requests }: ObservedRun, { from, sent }: Response, index: number): Request | undefined {
+  return requests.findLast(({ kind, lastArrived, position, to }) =>
+    to === from && kind === "snapshot" && position.index < index && (lastArrived?.order ?? 0) > sent.order
+  );
 }
 
 /** The last append that ends before `index`, among those that the node accepts after the acknowledgement. */

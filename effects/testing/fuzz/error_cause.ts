@@ -1,0 +1,104 @@
+// Explains the error of a node by its input. A stack shows where the node failed, but not that a message was older than
+// its state.
+import {
+  endOf,
+  type History,
+  type NodeEvent,
+  ofType,
+  type Transit,
+  until,
+} from "../../replay/checks/causes/history.ts";
+import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
+import { latestHistoryIn } from "../../replay/message_log/causes.ts";
+import type { Findings } from "../../replay/message_log/findings.ts";
+import { possible } from "../../replay/message_log/hints/bugs.ts";
+import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
+import type { Cluster, Thrown } from "./cluster.ts";
+import type { Reason } from "./reason.ts";
+import { sendingsOf } from "./sendings.ts";
+
+/** An append that ends before an entry that its receiver has applied. */
+interface LateAppend {
+  readonly append: Transit;
+  readonly end: number;
+  readonly applied: NodeEvent;
+  /** False if the node has thrown before it answered. */
+  readonly isAccepted: boolean;
+}
+
+interface Facts {
+  /** The type of the message on which the node has thrown, and the index that it ends at or follows. */
+  readonly type: string | undefined;
+  readonly index: number;
+  /** The node's own indexes. */
+  readonly applied: number;
+  readonly snapshot: number;
+  readonly late: LateAppend | null;
+}
+
+const CAUSES: readonly Cause<Facts>[] = [
+  {
+    id: "stale-snapshot-installed",
+    when: ({ applied, index, type }) => possibleIf(type === "InstallSnapshot" && index < applied),
+    text: ({ applied, index }) =>
+      `This snapshot ends at index ${index}, but the node has reached index ${applied}. ` +
+      "Ignore a late or duplicated snapshot, whose index is not above the commit index.",
+  },
+  possible("truncation-without-conflict", ({ late }) => late?.isAccepted === true),
+  {
+    id: "compacted-entry-read",
+    when: ({ index, snapshot, type }) => possibleIf(type === "Append" && snapshot > 0 && index < snapshot),
+    text: ({ index, snapshot }) =>
+      `This append follows index ${index}, but the node has compacted its log up to index ${snapshot}. ` +
+      "Answer such an append without reading the compacted entries.",
+  },
+  possible("truncation-without-conflict", ({ index, late, snapshot }) => late !== null && index >= snapshot),
+];
+
+/** If the node's input does not explain its error, the first hint of the log may. */
+export function reasonForError(cluster: Cluster, { input, node }: Thrown, findings: Findings | null): Reason {
+  const message = input === null ? null : cluster.reader.messageIn(input);
+  const { index = Infinity } = message?.type === "Append"
+    ? message.prev
+    : message?.type === "InstallSnapshot"
+    ? message.snapshot
+    : {};
+  const history = findings && latestHistoryIn(findings, sendingsOf(cluster));
+  const late = history && findLateAppend(history, node, input !== null);
+  const diagnosis = diagnose(CAUSES, { type: message?.type, index, ...cluster.machines.indexesOf(node), late });
+  if (diagnosis.causes.length === 0) {
+    const hint = findings?.hints.at(0) ?? null;
+    return { hint, diagnosis: hint?.diagnosis ?? diagnosis };
+  }
+  if (late === null || diagnosis.causes[0].id !== "truncation-without-conflict") return { hint: null, diagnosis };
+  const { append, applied, end } = late;
+  const hint = {
+    kind: "late-append",
+    message: `before it fails, node ${node} gets an append that ends at index ${end}, ` +
+      `although it has applied index ${applied.index}`,
+    evidence: evidenceOf([[applied.line, `it applies index ${applied.index}`], [append.line, "the late append"]]),
+  };
+  return { hint, diagnosis };
+}
+
+/** The late append that has left the node's log too short, if it truncates its log after each append that it accepts. */
+function findLateAppend(history: History, node: number, hasInput: boolean): LateAppend | null {
+  const received = history.receivedBy(node, history.lifeUntil(node, Infinity));
+  let late: LateAppend | null = null;
+  let reached = Infinity;
+  for (const append of ofType(received, "Append", "InstallSnapshot")) {
+    const { at, message } = append;
+    const end = endOf(message).index;
+    const isAccepted = history.replyTo(append)?.isPositive;
+    if (!(isAccepted ?? (hasInput && append === received.at(-1)))) continue;
+    const start = message.type === "Append" ? message.prev.index : 0;
+    // The node either still has the entries, or has received them again.
+    if (isAccepted && (start > reached || end >= (late?.applied.index ?? Infinity))) late = null;
+    reached = end;
+    const applied = history.latest("apply", node, until(at));
+    if (message.type === "Append" && applied !== undefined && end < applied.index) {
+      late ??= { append, end, applied, isAccepted: isAccepted === true };
+    }
+  }
+  return late;
+}
