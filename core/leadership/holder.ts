@@ -65,8 +65,8 @@ function provesDeath({ name, origin, state, wasReached }: RivalSocket, { socket 
 
 /** What a holder finds when it looks at the note and the lock file. */
 export interface HoldView {
-  /** A copy of the holder's note counts as its own. */
-  readonly note: "own" | "foreign" | "missing";
+  /** A copy of the holder's note counts as its own. An earlier note is from before its takeover, and was restored. */
+  readonly note: "own" | "earlier" | "foreign" | "missing";
   /** False if the disk had no room for the holder's note. */
   readonly hasWrittenNote: boolean;
   /** Whether any worker has used the lock's fallback. Only then do other workers rely on the note. */
@@ -97,11 +97,12 @@ export type Standing =
   | "Superseded";
 
 /**
- * A note can be restored, copied or deleted by accident, and a lock file can be touched. Only a takeover does both, so
- * neither alone stops a holder, unless other workers rely on its note.
+ * A note can be replaced or deleted by accident, and a lock file can be touched. A takeover does both, so neither alone
+ * stops a holder, unless other workers rely on its note. Restoring a backup does both too, but brings an earlier note.
  */
 export function standingOf(view: HoldView): Standing {
   const { hasWrittenNote, isLockRewritten, kinds, note, successor, usesFallback } = view;
+  if (note === "earlier") return usesFallback ? "Displaced" : "Holder";
   // A missing note counts, because a successor removes its own when it closes.
   const hasLostNote = note === "foreign" || (note === "missing" && hasWrittenNote);
   if (!hasLostNote || !(isLockRewritten || usesFallback)) return "Holder";

@@ -26,6 +26,8 @@ const NOTE = t.intersection([
   t.partial({
     // Workers in different containers can have equal notes otherwise. Releases up to 0.10.0 write none.
     id: t.string,
+    // The time of the takeover, but always after that in the replaced note. Releases up to 0.10.0 write none.
+    claimedAt: t.number,
     socket: t.intersection([t.type({ name: t.string }), t.partial({ origin: t.string })]),
   }),
 ]);
@@ -42,6 +44,7 @@ interface OwnNote {
   readonly file: number;
   readonly inode: number;
   readonly id: string;
+  readonly claimedAt: number;
 }
 
 /** Whose note is in the directory, and the content of a foreign one, if it is readable. */
@@ -77,13 +80,15 @@ export class HolderNote {
     if (!IS_LINUX) return true;
     const previous = this.#stateOfPrevious(kinds, rivals);
     if (previous === "valid") return false;
+    const replacedAt = O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(this.#path))))?.claimedAt ?? 0;
     if (previous === "expired") fs.unlinkSync(this.#path);
     this.#kinds = kinds;
     try {
       // The directory's owner must be able to read what a worker that ran as root has left.
       const file = fs.openSync(this.#path, "wx", 0o644);
-      this.#own = { file, id: randomName(systemRandom, 6), inode: inodeOf(file) };
-      fs.writeFileSync(file, noteText(this.#own.id, kinds, socket));
+      const claimedAt = Math.max(Date.now(), replacedAt + 1);
+      this.#own = { claimedAt, file, id: randomName(systemRandom, 6), inode: inodeOf(file) };
+      fs.writeFileSync(file, noteText(this.#own, kinds, socket));
     } catch (error) {
       // On a full disk, the storage may still run on the space that it has reserved.
       if (spaceLimitOf(error) !== null) return true;
@@ -116,7 +121,7 @@ export class HolderNote {
     if (own === undefined) return;
     O.tryCatch(() => {
       // Writing in place cannot replace a successor's note. Deno ignores the position of a string.
-      const bytes = new TextEncoder().encode(noteText(own.id, this.#kinds, socket));
+      const bytes = new TextEncoder().encode(noteText(own, this.#kinds, socket));
       fs.writeSync(own.file, bytes, 0, bytes.length, 0);
       fs.ftruncateSync(own.file, bytes.length);
     });
@@ -167,7 +172,9 @@ export class HolderNote {
     if (inode === this.#own?.inode) return { note: "own" };
     // The file may be a copy, and some file systems renumber their inodes.
     const content = O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(this.#path))));
-    return this.#own !== undefined && content?.id === this.#own.id ? { note: "own" } : { note: "foreign", content };
+    if (this.#own === undefined) return { note: "foreign", content };
+    if (content?.id === this.#own.id) return { note: "own" };
+    return (content?.claimedAt ?? Infinity) < this.#own.claimedAt ? { note: "earlier" } : { note: "foreign", content };
   }
 
   #asSuccessor(note: Note): Successor | undefined {
@@ -194,8 +201,8 @@ export class HolderNote {
   }
 }
 
-function noteText(id: string, kinds: readonly KernelLock[], socket: SocketId | undefined): string {
-  return JSON.stringify({ id, pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
+function noteText({ claimedAt, id }: OwnNote, kinds: readonly KernelLock[], socket: SocketId | undefined): string {
+  return JSON.stringify({ id, claimedAt, pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
 }
 
 function parseNote(text: string): Note | undefined {

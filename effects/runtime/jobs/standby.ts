@@ -32,6 +32,8 @@
 //   both traces otherwise, also if the note is gone       stands by
 //   its note replaced or gone, with the fallback in use   stands by
 //
+// A note from before the holder's own takeover is no trace, because only a restored backup brings that.
+//
 // `core/leadership/holder.ts` has the decisions. An error never counts as a free lock (`platform/shortage.ts`).
 //
 // Besides the failures in the first table, workers must rely on the note in these cases:

@@ -52,6 +52,7 @@ table("the standing of a holder with a kernel lock", standingOf, [
   ["the note was deleted", { ...HOLDER, note: "missing" }, "Holder"],
   ["a stale note", { ...HOLDER, note: "foreign" }, "Holder"],
   ["a stale note with the same process id", { ...TAKEOVER, isLockRewritten: false }, "Holder"],
+  ["both files were restored from a backup", { ...HOLDER, isLockRewritten: true, note: "earlier" }, "Holder"],
   ["a successor has the same lock", TAKEOVER, "Superseded"],
   ["the same, and the disk had no room for a note", { ...TAKEOVER, hasWrittenNote: false }, "Superseded"],
   ["the note and the lock file name different processes", { ...TAKEOVER, successor: undefined }, "Displaced"],
@@ -68,6 +69,7 @@ const FALLBACK_TAKEOVER = { ...TAKEOVER, ...FALLBACK, isLockRewritten: true };
 
 table("the standing of a holder once a worker has lacked flock", standingOf, [
   ["its own note", { ...FALLBACK, note: "own" }, "Holder"],
+  ["an earlier note", { ...FALLBACK, note: "earlier" }, "Displaced"],
   ["another note", { ...FALLBACK, note: "foreign" }, "Displaced"],
   [
     "a stale note with the same process id",

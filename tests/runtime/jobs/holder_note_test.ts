@@ -99,6 +99,46 @@ test("a holder notices a successor with its own process id that follows at once"
   for (const note of notes) note.close();
 });
 
+for (const [how, isRemoved] of [["was killed", false], ["has closed", true]] as const) {
+  test(`a holder continues after a restore of the note and the lock file of a holder that ${how}`, () => {
+    const [clock, lock] = [new SimulatedClock(), `${tempDirectory()}/holder`];
+    const takeOver = (now: number): HolderNote => {
+      using _ = stub(Date, "now", () => now);
+      const note = new HolderNote(lock, clock);
+      note.claim(["native"]);
+      Deno.writeTextFileSync(lock, `${process.pid}\n`);
+      note.confirm();
+      return note;
+    };
+    const earlier = takeOver(2e12);
+    const backup = Deno.readFileSync(`${lock}.note`);
+    if (isRemoved) earlier.remove();
+    earlier.close();
+    const holder = takeOver(2e12 + 1);
+    Deno.removeSync(`${lock}.note`);
+    Deno.writeFileSync(`${lock}.note`, backup);
+    Deno.writeTextFileSync(lock, `${process.pid}\n`);
+    assertEquals(holder.standing(), "Holder");
+    const successor = takeOver(2e12 + 2);
+    assertEquals(holder.standing(), "Superseded");
+    for (const note of [holder, successor]) note.close();
+  });
+}
+
+test("a holder notices a successor whose clock is behind", () => {
+  const [clock, lock] = [new SimulatedClock(), `${tempDirectory()}/holder`];
+  const notes = [2e12, 1e12].map((now) => {
+    using _ = stub(Date, "now", () => now);
+    const note = new HolderNote(lock, clock);
+    note.claim(["native"]);
+    Deno.writeTextFileSync(lock, `${process.pid}\n`);
+    note.confirm();
+    return note;
+  });
+  assertEquals(notes.map((note) => note.standing()), ["Superseded", "Holder"]);
+  for (const note of notes) note.close();
+});
+
 const testWithSignals = Deno.build.os === "linux" ? testsThatNeed("read", "write", "run") : Deno.test.ignore;
 
 for (const [answer, isFree] of [["ESRCH", true], ["EPERM", false]] as const) {
