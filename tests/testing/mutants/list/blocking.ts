@@ -20,6 +20,7 @@ export const BLOCKING: readonly Mutant[] = [
     replace: "(hasFullPromise(election) && !election.status.leaseEndsOnDisconnect) || (election.shortPromise",
     description: "A node's own option decides whether its promise survives a restart.",
     detector: RESTARTS,
+    caughtAt: 1372,
     expected: ["Only time ends a full promise"],
   },
   {
@@ -30,6 +31,7 @@ export const BLOCKING: readonly Mutant[] = [
     replace: " && log.lastIndex >= 0",
     description: "An empty node campaigns before a missing member has had its time to appear.",
     detector: RESTARTS,
+    caughtAt: 2,
     expected: ["A long timeout is awaited"],
   },
   {
@@ -40,6 +42,7 @@ export const BLOCKING: readonly Mutant[] = [
     replace: "lead !== undefined",
     description: "A follower campaigns against a leader that may only be blocked.",
     detector: RESTARTS,
+    caughtAt: 208,
     expected: ["A long timeout is awaited"],
   },
   {
@@ -50,6 +53,7 @@ export const BLOCKING: readonly Mutant[] = [
     replace: "",
     description: "A node campaigns early without leaseEndsOnDisconnect.",
     detector: RESTARTS,
+    caughtAt: 239,
     expected: ["A long timeout is awaited"],
   },
   {
@@ -60,6 +64,7 @@ export const BLOCKING: readonly Mutant[] = [
     replace: "...own, lease: { ...own.lease, isRevoked: false }, transfer: O.none, succession",
     description: "A leader takes a closed connection for proof that the target of its transfer cannot be elected.",
     detector: TRANSFERS,
+    caughtAt: 97,
     expected: ["A transfer ends the leases of its term"],
   },
   {

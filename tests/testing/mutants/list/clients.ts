@@ -12,6 +12,7 @@ export const CLIENTS: readonly Mutant[] = [
     description: "The lease does not expire when no quorum renews it, so a " +
       "partitioned leader keeps serving reads.",
     detector: PARTITIONS_WITH_LEASES,
+    caughtAt: 1,
     expected: ["Leader Work", "Real-Time Order", "Reads are linearizable"],
   },
   {
@@ -22,6 +23,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "this.#serveUpTo(Infinity);",
     description: "A read is answered before the state machine has applied the log up to the read index.",
     detector: PARTITIONS,
+    caughtAt: 1,
     expected: ["Real-Time Order"],
   },
   {
@@ -50,6 +52,7 @@ export const CLIENTS: readonly Mutant[] = [
     description:
       "A client receives the reply to the entry that overwrote its own, so its write is acknowledged but lost.",
     detector: PARTITIONS,
+    caughtAt: 1,
     expected: ["Lasting Writes", "Right Replies"],
   },
   {
@@ -61,6 +64,7 @@ export const CLIENTS: readonly Mutant[] = [
       "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + batch.length - 1 - i, term);",
     description: "Clients whose proposals were sent in one batch get each other's replies.",
     detector: PARTITIONS,
+    caughtAt: 1,
     expected: ["Right Replies"],
   },
   {
@@ -71,6 +75,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
     description: "The commands of a batch are applied out of log order, so replicas diverge.",
     detector: PARTITIONS,
+    caughtAt: 1,
     expected: ["Complete Watches", "Equal Replicas", "Right Replies"],
   },
   {
@@ -81,6 +86,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "",
     description: "A forwarded request that the network duplicates is executed twice.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["Exactly Once"],
   },
   {
@@ -116,6 +122,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "    void known;\n",
     description: "A command that a client retries is applied a second time (thesis §6.3).",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["Exactly Once"],
   },
   {
@@ -131,6 +138,7 @@ export const CLIENTS: readonly Mutant[] = [
     }],
     description: "Log time decreases when the wall clocks jump backward.",
     detector: PARTITIONS,
+    caughtAt: 1,
     expected: ["Equal Replicas"],
   },
   {
@@ -141,6 +149,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "return Math.floor(time + performance.now() * 1_000 % lifetime.ms);",
     description: "A key's expiry time depends on the clock of the node that applies the command.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["Integrity checks pass", "Equal Replicas", "Same as One Machine"],
   },
   {
@@ -151,6 +160,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "if (unexpected < 0) return",
     description: "A transaction is executed although a watched key has changed.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["Application"],
   },
   {
@@ -178,6 +188,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "void key;",
     description: "WATCH notices only whether a key exists, not that it was written.",
     detector: SCRIPTS,
+    caughtAt: 1,
     expected: ["Application"],
   },
   {
@@ -188,6 +199,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "STALE",
     description: "Redis reads are answered from the local replica without confirming the leader.",
     detector: SCRIPTS,
+    caughtAt: 1,
     expected: ["Application"],
   },
   {

@@ -23,6 +23,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "const DEFAULT_SHARED_EXPECT = 1;",
     description: "A node that finds only itself under the name of all nodes bootstraps a cluster of its own.",
     detector: DEPLOYMENTS,
+    caughtAt: 1,
     expected: ["A deployment forms one cluster"],
   },
   {
@@ -34,6 +35,7 @@ export const DISCOVERY: readonly Mutant[] = [
     also: [{ file: JOINS, find: "listsEveryNode &&", replace: "false &&" }],
     description: "An empty node follows a stale DNS answer into another cluster.",
     detector: DEPLOYMENTS,
+    caughtAt: 2,
     expected: ["Nodes join only their own cluster", "The cluster recovers"],
   },
   {
@@ -95,6 +97,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "MAX_PROMOTION_LAG.entries",
     description: "Under load, a distant learner never comes within a fixed number of entries.",
     detector: DEPLOYMENTS,
+    caughtAt: 1,
     expected: ["A learner that keeps up is promoted"],
   },
   {
@@ -105,6 +108,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "settings.address ?? formerAddress",
     description: "A member that goes by its IP address keeps announcing the one that it had before a restart.",
     detector: DEPLOYMENTS,
+    caughtAt: 3,
     expected: ["The cluster recovers"],
   },
 ];

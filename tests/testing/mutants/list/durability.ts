@@ -21,6 +21,7 @@ export const DURABILITY: readonly Mutant[] = [
     description: "Messages that depend on a write are sent before the fsync, so a crash loses acknowledged entries. " +
       "Databases often default to this for speed.",
     detector: SLOW_DISKS,
+    caughtAt: 1,
     expected: ["Promises are kept"],
   },
   {
@@ -37,6 +38,7 @@ export const DURABILITY: readonly Mutant[] = [
     description: "After a failed fsync, the next successful one counts for both writes, so the first write is lost. " +
       "PostgreSQL had this bug until 2018.",
     detector: CHAOS,
+    caughtAt: 3,
     expected: ["Promises are kept"],
   },
   {
@@ -48,6 +50,7 @@ export const DURABILITY: readonly Mutant[] = [
     description: "Committed entries are applied to a durable state machine before they are durable in the log. " +
       "After a crash, the state machine is ahead of the log.",
     detector: DURABLE_MACHINES,
+    caughtAt: 1,
     expected: ["Only what is durable is applied"],
   },
   {
@@ -58,6 +61,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "        this.#wantsSync ||= persist.sync && persist.entries.length > 0;",
     description: "Term and vote are written but not synced before the vote is sent.",
     detector: CHAOS,
+    caughtAt: 1,
     expected: ["Promises are kept"],
   },
   {
@@ -68,6 +72,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    const families = copyOf(this.families);",
     description: "A snapshot is merged into the state instead of replacing it: deleted keys come back.",
     detector: SNAPSHOTS,
+    caughtAt: 1,
     expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
@@ -89,6 +94,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    return inOrder([this.#members(), ...this.time.records()]);",
     description: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
     detector: SLOW_DISKS,
+    caughtAt: 1,
     expected: ["Equal Replicas", "Exactly Once"],
   },
   {
@@ -99,6 +105,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "if (stored && id < 0 &&",
     description: "A node that has lost its disk rejoins under its old ID and votes again.",
     detector: only({ wipedDisks: 10 }),
+    caughtAt: 1,
     expected: ["A node that has lost its disk is refused"],
   },
   {
@@ -110,6 +117,7 @@ export const DURABILITY: readonly Mutant[] = [
     description: "The applied index is stored without the configuration. After a restart, the node computes quorums " +
       "from an old configuration.",
     detector: DURABLE_MEMBERS,
+    caughtAt: 1,
     expected: [
       "Correct nodes accept",
       "The cluster recovers",
@@ -129,6 +137,7 @@ export const DURABILITY: readonly Mutant[] = [
       "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
     detector: DURABLE_MACHINES,
+    caughtAt: 2,
     expected: ["Nodes start"],
   },
   {
@@ -150,6 +159,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    this.close();",
     description: "The log is compacted up to a local snapshot that is not durable yet.",
     detector: SNAPSHOTS,
+    caughtAt: 1,
     expected: ["A crash damages nothing", "Nodes start"],
   },
   {
@@ -161,6 +171,7 @@ export const DURABILITY: readonly Mutant[] = [
     description:
       "A complete snapshot is renamed, but its directory is not synced, so the file is missing after a crash.",
     detector: SNAPSHOTS,
+    caughtAt: 1,
     expected: ["A crash damages nothing", "Nodes start"],
   },
   {
@@ -171,6 +182,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    return E.right(Math.max(log.snapshot.index, durability.index - 3));",
     description: "After a restart, a durable state machine receives entries that it has already applied.",
     detector: DURABLE_MACHINES,
+    caughtAt: 3,
     expected: ["Exactly Once", "Equal Replicas"],
   },
   {
@@ -187,6 +199,7 @@ export const DURABILITY: readonly Mutant[] = [
     }],
     description: "A record that was torn by a crash is read as if it were complete.",
     detector: TORN_WRITES,
+    caughtAt: 1,
     expected: [
       "Log Matching",
       "A crash damages nothing",

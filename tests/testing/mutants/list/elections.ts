@@ -24,6 +24,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A node follows a leader of an earlier term and lowers its own term, so it can vote twice in a " +
       "term. A popular TinyKV solution has this bug and passes all 75 tests of the course.",
     detector: TWO_TERMS,
+    caughtAt: 70,
     expected: ["Term, commit and applied never go back"],
   },
   {
@@ -37,6 +38,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A vote from an earlier term counts in the current term, so a leader can be elected without a " +
       "majority. A popular TinyKV solution has this bug, and the course's tests miss it.",
     detector: TWO_TERMS,
+    caughtAt: 1011,
     expected: ["Election Safety"],
   },
   {
@@ -67,6 +69,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate of an earlier term receives a vote for the current term, which allows two leaders in " +
       "one term. Seen in a popular TinyKV solution.",
     detector: ELECTIONS_OF_FIVE,
+    caughtAt: 1,
     expected: ["A node votes once in a term"],
   },
   {
@@ -78,6 +81,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "A follower does not record its leader, so it cannot forward requests. Seen in a popular TinyKV solution.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["Recovery"],
   },
   {
@@ -89,6 +93,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A node treats the sender of any message with a higher term as the leader, so no candidate gets a " +
       "vote. Seen in a TinyKV solution, where another bug hides it.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["The cluster recovers"],
   },
   {
@@ -104,6 +109,7 @@ export const ELECTIONS: readonly Mutant[] = [
     }],
     description: "Responses are counted instead of voters: a duplicated vote counts twice.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["An election has a majority of votes", "Election Safety", "Leader Completeness"],
   },
   {
@@ -120,6 +126,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Learners and removed nodes campaign, and learners can become leader. Seen in a TinyKV solution, " +
       "where a node with an empty configuration elects itself.",
     detector: MEMBERS,
+    caughtAt: 2,
     expected: ["Only voters campaign"],
   },
   {
@@ -131,6 +138,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Granting a vote does not reset the election timer (Figure 2, Rules for Followers), which causes " +
       "needless elections. Seen in a TinyKV solution.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["A vote restarts the election timer"],
   },
   {
@@ -143,6 +151,7 @@ export const ELECTIONS: readonly Mutant[] = [
       "This is disruptive but safe, since the leader already has a majority. Seen in a TinyKV solution whose " +
       "followers forget their leader.",
     detector: LATE_CANDIDATE,
+    caughtAt: 327,
     expected: ["No vote against a known leader"],
   },
   {
@@ -154,6 +163,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate that steps down forgets its vote and votes again in the same term, which allows two " +
       "leaders in one term.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["A node votes once in a term", "Promises are kept"],
   },
   {
@@ -165,6 +175,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "The term and the vote are persisted in separate writes. After a crash between them, the node votes twice.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 2,
     expected: ["Promises are kept"],
   },
   {
@@ -176,6 +187,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate requests votes before its own vote is durable. After a crash it can vote for another " +
       "node and still be elected (thesis §3.8).",
     detector: SLOWER_DISKS,
+    caughtAt: 2,
     expected: ["Promises are kept"],
   },
   {
@@ -186,6 +198,7 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: "  return E.right(null);",
     description: "Voters do not compare logs: a leader can lack committed entries (§5.4.1).",
     detector: NETWORK_OF_THREE,
+    caughtAt: 2,
     expected: ["Leader Completeness", "What is committed stays"],
   },
   {
@@ -198,6 +211,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "Voters prefer the longer log regardless of its last term, so a leader can lack committed entries (§5.4.1).",
     detector: THREE_TERMS,
+    caughtAt: 13_384,
     expected: ["Leader Completeness"],
   },
   {
@@ -215,6 +229,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A pre-candidate of an earlier term gets no response, so it never learns the current term. If " +
       "nodes enable pre-vote one at a time, no leader is elected. etcd had this bug.",
     detector: TWO_NODES,
+    caughtAt: 2,
     expected: ["The cluster recovers"],
   },
   {
@@ -226,6 +241,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "Election timeouts come from a global random source, so runs are not reproducible. Seen in a TinyKV solution.",
     detector: EACH_RUN_TWICE,
+    caughtAt: 1,
     expected: ["One seed is one run"],
   },
   {
@@ -241,6 +257,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "A follower resets its leader and its vote on each heartbeat. A TinyKV solution has such a reset function.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["A node votes once in a term"],
   },
 ];

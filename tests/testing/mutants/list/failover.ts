@@ -31,6 +31,7 @@ export const FAILOVER: readonly Mutant[] = [
       "withEarly({ ...node, lead: O.none, election: { ...node.election, promisedMs: 0, isPromiseRenewed: false } },",
     description: "A follower takes a closed connection for proof that the lease has ended.",
     detector: explored("failover"),
+    caughtAt: 20_603,
     expected: ["At most one lease at a time", "Reads are linearizable"],
   },
   {
@@ -51,6 +52,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "if (leaseEndsOnDisconnect !== false) return renewShort",
     description: "A follower makes a short promise although the leader asked for a full one.",
     detector: explored("failover"),
+    caughtAt: 20_603,
     expected: ["At most one lease at a time"],
   },
   {
@@ -61,6 +63,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "withShortPromise({ ...election, promisedMs: 0, isPromiseRenewed: false }, O.some({ to,",
     description: "A short promise ends a full one that is still running.",
     detector: explored("proxy", { crashes: 1 }),
+    caughtAt: 2916,
     expected: ["Only time ends a full promise"],
   },
   {
@@ -71,6 +74,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "",
     description: "A follower votes during a short promise, although no connection has closed.",
     detector: explored("resets"),
+    caughtAt: 89_536,
     expected: ["At most one lease at a time"],
   },
   {
@@ -81,6 +85,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "",
     description: "A lease read rests on short promises.",
     detector: explored("proxy"),
+    caughtAt: 23_151,
     expected: ["At most one lease at a time"],
   },
   {
@@ -91,6 +96,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "{ ...node.own.lease, isRevoked }",
     description: "A leader that returns to full promises still counts the short ones.",
     detector: explored("proxy", { unreachable: 2 }),
+    caughtAt: 100_702,
     expected: ["At most one lease at a time"],
   },
   {
@@ -101,6 +107,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "lease.grants",
     description: "A leader counts a short promise after it has seen the connection close.",
     detector: explored("resets"),
+    caughtAt: 37_671,
     expected: ["At most one lease at a time"],
   },
   {
@@ -111,6 +118,7 @@ export const FAILOVER: readonly Mutant[] = [
     replace: "position >= firstPosition - 1",
     description: "A late response to a heartbeat from before a reset renews a short promise.",
     detector: explored("resets"),
+    caughtAt: 37_682,
     expected: ["At most one lease at a time"],
   },
   {

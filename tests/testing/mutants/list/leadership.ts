@@ -26,6 +26,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A configuration change is accepted while another one is in progress. TinyKV's Raft unit tests do " +
       "not check this.",
     detector: TWO_LEAVE,
+    caughtAt: 157,
     expected: ["One configuration change at a time"],
   },
   {
@@ -38,6 +39,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  return incoming;",
     description: "In a joint configuration, only the new majority has to acknowledge an entry (§6).",
     detector: TWO_LEAVE_TOGETHER,
+    caughtAt: 4176,
     expected: ["A commit has a majority of durable"],
   },
   {
@@ -60,6 +62,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A leadership transfer to an unreachable node never times out, and blocks all proposals (thesis " +
       "§3.10). TinyKV's tests miss this bug.",
     detector: FAILED_TRANSFERS,
+    caughtAt: 1,
     expected: ["Recovery", "The cluster recovers"],
   },
   {
@@ -71,6 +74,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A new leader serves reads before it has committed an entry of its term (§8), so reads can miss " +
       "acknowledged writes. etcd had this bug.",
     detector: A_READ,
+    caughtAt: 7403,
     expected: ["Reads are linearizable"],
   },
   {
@@ -87,6 +91,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A leader serves reads without confirming its leadership, so a partitioned leader returns stale " +
       "values. etcd and Consul did this by default for years, as Jepsen showed.",
     detector: A_READ,
+    caughtAt: 4468,
     expected: ["Reads are linearizable"],
   },
   {
@@ -97,6 +102,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "!confirmReads(after, from, leader.own.reads.confirmed + leader.own.reads.pending.length, replication)",
     description: "The response to an earlier heartbeat confirms a read that was requested later.",
     detector: TWO_READS,
+    caughtAt: 96_087,
     expected: ["Reads are linearizable"],
   },
   {
@@ -107,6 +113,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "        pending: [...pending, { index: leader.applied, request }],",
     description: "A read waits for the applied index of the leader instead of its commit index.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["Reads are linearizable"],
   },
   {
@@ -120,6 +127,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "After a restart, a leader numbers its reads from 1 again, so responses for earlier reads confirm " +
       "new ones. In etcd, a retried read reused its context (issue 20418).",
     detector: A_READ_AND_A_RESTART,
+    caughtAt: 90_459,
     expected: ["The reducer refuses nothing", "Reads are linearizable"],
   },
 
@@ -132,6 +140,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A new leader changes the configuration before it has committed an entry of its term, so two " +
       "majorities may not overlap. This bug was found in Raft's single-server membership changes in 2015.",
     detector: MEMBERS_WHILE_LEADERS_CHANGE,
+    caughtAt: 3,
     expected: ["One configuration change at a time"],
   },
 
@@ -143,6 +152,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  const outgoing = incoming;",
     description: "In a joint configuration, a candidate is elected by the new majority alone (§6).",
     detector: A_LASTING_JOINT,
+    caughtAt: 101_756,
     expected: ["Election Safety"],
   },
   {
@@ -153,6 +163,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "(1 - 0 * MAX_DRIFT)",
     description: "A lease lasts as long as its promises, so it outlasts them on a slow clock.",
     detector: A_LEASE,
+    caughtAt: 394_624,
     expected: ["At most one lease at a time"],
   },
   {
@@ -163,6 +174,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "stored.term < 0 &&",
     description: "A restarted node votes at once, although it promised not to just before it stopped.",
     detector: A_LEASE,
+    caughtAt: 180_049,
     expected: ["At most one lease at a time"],
   },
   {
@@ -173,6 +185,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "return isPromised(node) && request.term < 0 ?",
     description: "A node votes as soon as its ticks say that the leader is gone. Ticks arrive in bursts after a pause.",
     detector: A_LEASE,
+    caughtAt: 548_491,
     expected: ["At most one lease at a time"],
   },
   {
@@ -183,6 +196,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "learn(withdrawIfBarred(node), fact)",
     description: "A candidate that turns out to be corrupt still counts the votes that are in flight.",
     detector: REPAIRS,
+    caughtAt: 276,
     expected: ["An unfit node never becomes leader"],
   },
   {
@@ -194,6 +208,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description:
       "After a repair, a node compares candidates with what is left of its log, so a leader can lack a committed entry.",
     detector: REPAIRS,
+    caughtAt: 11_283,
     expected: ["No vote for a candidate without the lost entries"],
   },
   {
@@ -224,6 +239,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "isChanging",
     description: "A removed leader refuses the shorter logs of nodes that do not know of its removal.",
     detector: { by: "model checker", bounds: PRESETS.replacement.bounds, recovery: true, limit: 100_000 },
+    caughtAt: 13_264,
     expected: ["The cluster can always make progress"],
   },
   {
@@ -255,6 +271,7 @@ export const LEADERSHIP: readonly Mutant[] = [
       "  return isComplete ? decided(voteResult(configuration, byMember)) : O.none;",
     description: "A candidate waits for every voter, so one dead node prevents all elections.",
     detector: { by: "model checker", bounds: { terms: 1, proposals: 0 }, recovery: true, limit: 1_000 },
+    caughtAt: 2,
     expected: ["The cluster can always make progress"],
   },
   {

@@ -25,6 +25,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Followers do not respond to heartbeats, so the leader cannot confirm its leadership. Seen in a " +
       "popular TinyKV solution.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["Leader Work", "Recovery", "The cluster recovers"],
   },
   {
@@ -36,6 +37,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A new leader appends no empty entry, so entries of earlier terms stay uncommitted until a client " +
       "writes (§8). Seen in a TinyKV solution.",
     detector: A_READ,
+    caughtAt: 1469,
     expected: ["Goals are in reach"],
   },
   {
@@ -46,6 +48,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: `  const replication = appendProposals(after, entries.length > 1 ? entries.slice(1) : entries);`,
     description: "The leader does not append the first proposal of a batch. Seen in a TinyKV solution.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["Recovery", "Right Replies", "Lasting Writes", "Timely Answers"],
   },
   {
@@ -68,6 +71,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "  if (!log.knows(prev.index)) return",
     description: "A follower appends without comparing the term of the previous entry (§5.3).",
     detector: THREE_TERMS,
+    caughtAt: 8879,
     expected: ["Whole logs match"],
   },
   {
@@ -79,6 +83,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "An entry of an earlier term is committed as soon as a majority has it, and can still be replaced " +
       "(Figure 8).",
     detector: NETWORK_OF_THREE,
+    caughtAt: 3,
     expected: ["A commit has a majority", "A leader counts only"],
   },
   {
@@ -90,6 +95,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A follower acknowledges its whole log, which may end in entries that the leader never had. " +
       "TinyKV's tests miss this bug.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["An acknowledgement covers"],
   },
   {
@@ -100,6 +106,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "  void [progress, index];\n  return true;",
     description: "A late acknowledgement lowers a follower's match index. TinyKV's tests miss this bug.",
     detector: NETWORK,
+    caughtAt: 1,
     expected: ["What a leader knows"],
   },
   {
@@ -111,6 +118,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A delayed Append truncates entries that the follower has since acknowledged. Figure 2 allows " +
       "deleting only conflicting entries.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 3,
     expected: ["The reducer refuses nothing", "Promises are kept", "A commit has a majority", "Leader Completeness"],
   },
   {
@@ -122,6 +130,7 @@ export const REPLICATION: readonly Mutant[] = [
     description:
       "A follower advances its commit index beyond the last entry that the leader's message has verified (Figure 2).",
     detector: SHORT_MESSAGES,
+    caughtAt: 8021,
     expected: ["The reducer refuses nothing"],
   },
   {
@@ -133,6 +142,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Heartbeats carry no commit index. If the last Append is lost, a follower learns of the commit " +
       "only with the next write. An implementation with this bug can pass all 75 TinyKV tests.",
     detector: NO_CLIENTS,
+    caughtAt: 1,
     expected: ["The cluster recovers"],
   },
   {
@@ -144,6 +154,7 @@ export const REPLICATION: readonly Mutant[] = [
     description:
       "Heartbeats carry the leader's commit index even to followers whose logs may not match up to that index.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["The reducer refuses nothing", "What is committed stays"],
   },
   {
@@ -155,6 +166,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "The leader sends only one probe to a follower. If that message is lost, replication to the " +
       "follower never resumes.",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["Recovery", "The cluster recovers"],
   },
   {
@@ -166,6 +178,7 @@ export const REPLICATION: readonly Mutant[] = [
   const index = quorumMatch(configuration, progress.map((peer, i) => i === own ? { match: log.last.index } : peer));`,
     description: "A leader counts itself for the majority before its own write is durable (thesis §10.2.1).",
     detector: NETWORK_OF_THREE,
+    caughtAt: 1,
     expected: ["A commit has a majority"],
   },
   {
@@ -179,6 +192,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "An Append that repeats known entries is acknowledged although these entries are not durable yet. " +
       "Any implementation with asynchronous writes must prevent this.",
     detector: DELAYED_WRITES,
+    caughtAt: 742,
     expected: ["Promises are durable"],
   },
   {
@@ -203,6 +217,7 @@ export const REPLICATION: readonly Mutant[] = [
       "yet. The replacements can even have the same index and term (ABA), which etcd had to rule out when it added " +
       "asynchronous writes.",
     detector: DISKS_BEHIND,
+    caughtAt: 8437,
     expected: ["What a node takes to be durable"],
   },
 
@@ -214,6 +229,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "      after.stable = follower.stable;",
     description: "Entries that overwrite durable entries count as durable before they are written.",
     detector: DISKS_BEHIND,
+    caughtAt: 8432,
     expected: ["What a node takes to be durable"],
   },
   {
@@ -227,6 +243,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "An acknowledgement from an earlier term counts in the current term, so entries commit without a " +
       "majority. TinyKV's tests miss this bug.",
     detector: A_LATE_ACKNOWLEDGEMENT,
+    caughtAt: 672_011,
     expected: ["A commit has", "Leader Completeness", "What is committed stays"],
   },
   {
@@ -238,6 +255,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Compaction keeps the entries in memory, so the log grows without limit. TinyKV's Raft unit tests " +
       "miss this bug.",
     detector: SNAPSHOTS,
+    caughtAt: 1,
     expected: ["Every queue has an end"],
   },
 ];

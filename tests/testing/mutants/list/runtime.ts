@@ -29,6 +29,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "",
     description: "Peers are admitted whatever their cluster ID, so the survivor of a recovery follows the old cluster.",
     detector: only({ recoveries: 6, scaleIns: 6, partitions: 10 }),
+    caughtAt: 2,
     expected: ["A node that has lost its disk is refused"],
   },
   {
@@ -45,6 +46,7 @@ export const RUNTIME: readonly Mutant[] = [
     description:
       "After scaling down to one node, the removed nodes return empty, elect a leader and are followed by the survivor.",
     detector: only({ scaleIns: 8 }),
+    caughtAt: 1,
     expected: ["A node that has lost its disk is refused"],
   },
   {
@@ -64,6 +66,7 @@ export const RUNTIME: readonly Mutant[] = [
     }],
     description: "A node with an old copy of its data is admitted once it has restarted often enough.",
     detector: only({ staleDisks: 8 }),
+    caughtAt: 2,
     expected: ["A node that has lost its disk is refused"],
   },
   {
@@ -74,6 +77,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "return true ||",
     description: "Live voters can be removed while another voter is down.",
     detector: only({ unsafeRemovals: 8 }),
+    caughtAt: 1,
     expected: ["Membership changes keep a live quorum"],
   },
   {
@@ -84,6 +88,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "Promise.resolve()",
     description: "A membership change succeeds before the other voters know that it is committed.",
     detector: only({ memberChanges: 20 }),
+    caughtAt: 1,
     expected: ["A confirmed change survives the leader"],
   },
   {
@@ -109,6 +114,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "if (!later.some(({ synced }) => synced > position)) return null;",
     description: "A flipped bit in the last synced log record is treated as a torn write.",
     detector: only({ flippedBits: 30 }),
+    caughtAt: 2,
     expected: ["Promises are kept"],
   },
   {
@@ -119,6 +125,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "|| donors.length >= 0",
     description: "A node with corrupt state never asks a peer for a snapshot.",
     detector: only({ corruptStates: 8 }),
+    caughtAt: 1,
     expected: ["Corrupt state is repaired", "The cluster recovers"],
   },
   {
@@ -152,6 +159,7 @@ export const RUNTIME: readonly Mutant[] = [
     description:
       "Only a leader resends lost entries, so one corrupt record on each node leaves the cluster without one.",
     detector: CORRUPT_LOGS,
+    caughtAt: 1,
     expected: ["Intact entries are recovered", "The cluster recovers"],
   },
   {
@@ -162,6 +170,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: '    if (name !== "") continue;',
     description: "A log repair keeps only the entries before the corrupt record.",
     detector: CORRUPT_LOGS,
+    caughtAt: 1,
     expected: ["Intact entries are recovered", "The cluster recovers"],
   },
   {
@@ -173,6 +182,7 @@ export const RUNTIME: readonly Mutant[] = [
     description:
       "A log that is corrupted again before it has caught up forgets the entries that it lost the first time.",
     detector: CORRUPT_LOGS,
+    caughtAt: 1,
     expected: ["Leader Completeness", "State Machine Safety", "Promises are kept", "Lasting Writes"],
   },
   {
@@ -253,6 +263,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "this.#lackedRoom = false;",
     description: "A snapshot that does not fit on the disk stops the node.",
     detector: only({ fullDisks: 8 }),
+    caughtAt: 2,
     expected: ["A failed snapshot stops nothing"],
   },
   {
@@ -263,6 +274,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "return instant.date;",
     description: "Log time follows the leader's clock alone, so one wrong clock expires keys early.",
     detector: only({ wrongClocks: 8 }),
+    caughtAt: 3,
     expected: ["Log Time"],
   },
   {
@@ -273,6 +285,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "if (machine.due !== null) return 0;",
     description: "Linearizable reads do not wait for keys that expired during an outage.",
     detector: LONG_BLACKOUTS,
+    caughtAt: 1,
     expected: ["Log Time"],
   },
   {
@@ -334,6 +347,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "",
     description: "A watch skips compacted entries without a gap event.",
     detector: SNAPSHOTS,
+    caughtAt: 1,
     expected: ["Complete Watches"],
   },
   {

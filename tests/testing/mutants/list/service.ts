@@ -46,6 +46,7 @@ export const SERVICE: readonly Mutant[] = [
     preconditions: [NEVER_LAGS],
     description: "A read on a healthy follower waits until the leader has applied its read index, as in 0.4.0.",
     detector: lasting({ faults: [{ type: "slowDisk", ms: 1_500 }] }),
+    caughtAt: 1,
     expected: [SERVES],
   },
   {
@@ -56,6 +57,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "",
     description: "A read round that is pending when the last peer is removed blocks all later reads, as in 0.4.0.",
     detector: lasting({ operation: { type: "shrinkToOne" } }, { limit: 20 }),
+    caughtAt: 3,
     expected: [SERVES],
   },
   {
@@ -66,6 +68,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "",
     description: "Every snapshot for a new member is outdated by the time that it has been made, as in 0.4.0.",
     detector: lasting({ operation: { type: "join", stage: "making", ms: 15_000 } }, { durable: true }),
+    caughtAt: 1,
     expected: [CHANGES, STAYS], // the leader resigns over its outdated snapshot
   },
   {
@@ -76,6 +79,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "this.holds.end(peer);",
     description: "A new member needs another snapshot by the time that it has loaded one, as in 0.4.0.",
     detector: lasting({ operation: { type: "join", stage: "loading", ms: 17_000 } }),
+    caughtAt: 1,
     expected: [CHANGES, SERVES],
   },
   {
@@ -86,6 +90,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "return [];",
     description: "Heartbeats wait behind a large command on a slow link, which deposes the leader, as in 0.4.0.",
     detector: EQUALLY_NARROW,
+    caughtAt: 1,
     expected: [STAYS, SERVES],
   },
   {
@@ -96,6 +101,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "return !mayReplace ?",
     description: "A leader whose round trips take most of an election timeout keeps its place.",
     detector: lasting({ faults: [{ type: "latency", ms: 350, direction: "both" }] }),
+    caughtAt: 1,
     expected: [SERVES],
   },
   {
@@ -106,6 +112,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "if (gained.length > lost.length + 1)",
     description: "A healthy node that cannot reach the leader never serves, although another voter reaches both.",
     detector: lasting({ faults: [{ type: "cut", direction: "both", peers: 1 }] }),
+    caughtAt: 1,
     expected: [SERVES],
   },
   {
@@ -116,6 +123,7 @@ export const SERVICE: readonly Mutant[] = [
     replace: "until: 0",
     description: "A leader whose links are blocked by a large command keeps its followers and completes no transfer.",
     detector: lasting({ faults: [{ type: "bandwidth", bytesPerMs: 2, direction: "out" }], largeBytes: 100_000 }),
+    caughtAt: 1,
     expected: [SERVES],
   },
   {
