@@ -141,7 +141,11 @@ function toChecks(name: string, created: unknown): StepCheck | readonly Check[] 
 function withCheckedResult(name: string, check: (step: CheckedStep) => unknown): StepCheck {
   return (step) => {
     const result = check(step) ?? null;
-    if (result === null || typeof result === "string") return result;
+    if (result === null) return null;
+    // Any other value reports a violation, so these would report one at the first step.
+    const isMisuse = result === false || typeof result === "function" || result instanceof Promise ||
+      [result].flat().some(hasHook);
+    if (!isMisuse) return String(result);
     throw new BadInput(
       `${name}: a function of each step must return an error message or null, got ${typeof result}. ` +
         "If it creates a check, export a function without parameters that calls it.",

@@ -236,7 +236,8 @@ export class PropertyRunner {
     const host = this.#hosts.find(({ id }) => id === before.id);
     if (host === undefined) return null;
     host.node = after;
-    if (this.#stepCheck !== null) return this.#stepCheck({ number, before, message, after, outbox });
+    // A check in JavaScript may return nothing instead of null.
+    if (this.#stepCheck !== null) return this.#stepCheck({ number, before, message, after, outbox }) ?? null;
     return this.#guarded((check) => {
       // Only its arrival shows that a message has left its sender.
       if (isFromPeer(message)) check.released?.(message, this.#viewOf(message.from), this.#cluster);

@@ -91,9 +91,27 @@ for (const check of ["electionSafety", "allChecks"]) {
   });
 }
 
+releaseTest("a function of each step may report a violation with another value than a string", async () => {
+  const source = 'export default ({ after }) => after.role === "leader" ? new Error("elected") : null;';
+  const { code, err, out } = await shrinkWith(sharedFile((await lostDisk()).shared), source);
+  assertEquals(code, 0, err);
+  assertStringIncludes(out, "Error: elected");
+});
+
 landingTest("a property that cannot check anything is a usage error", async () => {
   const files = sharedFile((await lostDisk()).shared);
-  for (const value of ["() => []", "() => ({})", "() => {}", "[]", "{ name: 'x' }", "(step) => ({ stepped() {} })"]) {
+  for (
+    const value of [
+      "() => []",
+      "() => ({})",
+      "() => {}",
+      "[]",
+      "{ name: 'x' }",
+      "(step) => ({ stepped() {} })",
+      "(step) => false",
+      "async (step) => null",
+    ]
+  ) {
     const { code, err } = await shrinkWith(files, `export default ${value};`);
     assertEquals(code, 2, value);
     assertStringIncludes(err, "check.ts");

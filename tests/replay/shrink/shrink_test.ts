@@ -31,6 +31,10 @@ Deno.test("shrinking returns null if the property holds", () => {
   assertEquals(shrink(scriptOf(RUN), () => () => null), null);
 });
 
+Deno.test("a check of each step that returns nothing has no objection", () => {
+  assertEquals(objectionTo(scriptOf(RUN), (() => () => {}) as unknown as Property), null);
+});
+
 Deno.test("the shrunk script is small, playable, and violates the property in its last line", () => {
   const shrunk = shrink(scriptOf(RUN), COMMIT_AT_MOST_3);
   assertExists(shrunk);
