@@ -11,7 +11,7 @@ import type { CheckedGroup } from "./check_log.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
 import { FORMATS } from "./formats.ts";
 import { isStart } from "./groups.ts";
-import { isHandlerHint } from "./hints/handlers.ts";
+import { HANDLER_HINTS, isHandlerHint } from "./hints/kinds.ts";
 import { majorityOf } from "./hints/hint.ts";
 import { type Events, type LogEvent, messageOf } from "./log_event.ts";
 
@@ -31,20 +31,6 @@ export interface Sending {
 const WINDOW = 2_000;
 /** A log of `fuzz` is short enough to be taken whole, which lets more conditions argue from an absence. */
 const DRIVEN_WINDOW = 20_000;
-
-/** The bug that each hint about a handler describes, if it can cause a violation. */
-const HINTED_BUGS: Readonly<Record<string, readonly BugId[]>> = {
-  "term-decreases": ["lower-term-adopted"],
-  "term-not-adopted": ["vote-request-term-ignored", "append-term-ignored"],
-  "term-not-raised": ["term-not-incremented"],
-  "wrong-last-entry": ["wrong-last-term", "wrong-last-entry"],
-  "misplaced-entries": ["wrong-entries-sent", "entries-aliased"],
-  "wrong-prev-term": ["wrong-entries-sent"],
-  "conflict-kept": ["conflict-kept"],
-  "entries-duplicated": ["entries-stored-twice"],
-  "entries-truncated": ["truncation-without-conflict"],
-  "wrong-ack": ["ack-of-own-length"],
-};
 
 /** The only bugs that nodes can have while they run the reducer. */
 const BUGS_OF_HOSTS: readonly BugId[] = [
@@ -106,8 +92,9 @@ function inContext(
   const hint = hints.find((one) =>
     one.test === test && isHandlerHint(one) && one.evidence.every((proof) => proof.line <= line)
   );
-  const hinted = hint !== undefined && hint.kind in HINTED_BUGS ? hint.diagnosis?.causes ?? [] : [];
-  const hintedIds = [...HINTED_BUGS[hint?.kind ?? ""] ?? [], ...hinted.map(({ id }) => id)];
+  const explained = HANDLER_HINTS.get(hint?.kind ?? "")?.explains ?? [];
+  const hinted = explained.length > 0 ? hint?.diagnosis?.causes ?? [] : [];
+  const hintedIds = [...explained, ...hinted.map(({ id }) => id)];
   const agreeing = suspects.filter(({ id }) => hintedIds.includes(id));
   if (agreeing.length > 0) return agreeing;
   // The 6.5840 tester of 2025 reconnects killed instances, whose requests look like those of the restarted node.

@@ -14,7 +14,7 @@ import { type GroupOptions, type GroupResult, MAX_NODES, type ReplayHooks, withS
 import type { DrivenRun } from "./driven/driven_run.ts";
 import { FORMATS } from "./formats.ts";
 import { showsUnsentEntry, withOrderChecked } from "./foreign/call_order.ts";
-import { isHandlerHint } from "./hints/handlers.ts";
+import { isHandlerHint } from "./hints/kinds.ts";
 import type { FilledSection } from "./sections.ts";
 import type { LoggedTest } from "./test_output.ts";
 import {

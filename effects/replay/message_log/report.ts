@@ -6,14 +6,14 @@ import { Narrator, type Sentence } from "../common/sentence.ts";
 import { COMPLETE_LOG_RULES, type ProofLine, type SafetyRule, type SafetyViolation } from "../checks/safety/rules.ts";
 import { many } from "../common/describe.ts";
 import { withProof } from "../checks/safety/violation.ts";
-import { describeDiagnosis } from "../checks/diagnosis.ts";
+import { causeLine, describeDiagnosis } from "../checks/diagnosis.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
 import { hasFailed, type Joining } from "./check_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "./test_output.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
-import { isHandlerHint } from "./hints/handlers.ts";
+import { isHandlerHint } from "./hints/kinds.ts";
 import { verdictOf } from "./verdict.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
@@ -345,7 +345,7 @@ function narrateViolations(
     if (reducer !== undefined) narrator.say(1, `With the reducer: ${reducer}.`);
     if (COMPLETE_LOG_RULES.includes(rule) && !report.isDriven) narrator.say(1, COMPLETE_LOG_ASSUMED);
     // The harm has the cause of the first violation.
-    if (i < max) narrator.say(1, `Usual cause: ${cause}`);
+    if (i < max) narrator.say(1, causeLine(cause));
   }
   if (violations.length === shown.length) return;
   const these = shown.length === 1 ? "this one" : "these";

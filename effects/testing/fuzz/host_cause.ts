@@ -4,13 +4,13 @@ import { isObject } from "../../json/struct.ts";
 import { NO_DIAGNOSIS } from "../../replay/checks/diagnosis.ts";
 import type { FoundViolation } from "../../replay/checks/safety/violation.ts";
 import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
+import type { HintFacts } from "../../replay/message_log/hints/hint_facts.ts";
 import type { Mistake } from "../../replay/message_log/hints/host_contract/mistake_facts.ts";
 import { breachOf, describeMistake, diagnoseMistake } from "../../replay/message_log/hints/host_contract/mistakes.ts";
 import { ERROR_TYPES, hintKindOf } from "../../replay/message_log/hints/host_contract/rules.ts";
 import { entryTermsIn, findHostMistake, hasOverwrite } from "./host_evidence.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
-import type { StallFacts } from "./stall/stall_facts.ts";
 
 /** An error may wrap the reducer's value in another error, and that in an effect. */
 const MAX_ERROR_DEPTH = 4;
@@ -114,14 +114,14 @@ function typesIn(value: unknown, depth: number): readonly unknown[] {
 }
 
 /** Null if the stall is none that a host can cause. */
-export function mistakeOfStall(run: ObservedRun, facts: StallFacts): Mistake | null {
+export function mistakeOfStall(run: ObservedRun, facts: HintFacts): Mistake | null {
   const hasRestored = (node: number): boolean =>
     run.requests.some(({ arrived, kind, to }) =>
       kind === "snapshot" && to === node && (arrived?.order ?? -1) > run.lastCrashOf(node)
     );
   switch (facts.kind) {
     case "votes-without-leader": {
-      const { hasHadLeader, hasSpareVote, node, staysCandidate } = facts;
+      const { hasHadLeader = false, hasSpareVote, node, staysCandidate = false } = facts;
       return { kind: "votes-unused", node, hasHadLeader, hasSpareVote, staysCandidate };
     }
     case "vote-withheld":
@@ -131,15 +131,16 @@ export function mistakeOfStall(run: ObservedRun, facts: StallFacts): Mistake | n
     case "no-campaign":
       return { kind: "timer-silent", node: facts.nodes[0] };
     case "no-heartbeats":
-      return { kind: "timer-silent", node: facts.leader };
+      return { kind: "timer-silent", node: facts.silence?.leader ?? 0 };
     case "split-votes":
       return { kind: "timeouts-equal", node: 0 };
     case "term-not-raised":
     case "stale-candidate":
     case "stale-leader":
-    case "campaigns-despite-heartbeats":
     case "append-repeated":
       return { kind: "input-forgotten", node: facts.node };
+    case "campaigns-despite-heartbeats":
+      return { kind: "input-forgotten", node: facts.silence?.node ?? 0 };
     case "commit-stalled":
       return facts.isOnAllNodes ? null : { kind: "own-copy-uncounted", node: facts.leader };
     case "not-applied":

@@ -1,7 +1,7 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
-import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
-import type { HandlerFacts } from "../../replay/message_log/hints/hint_facts.ts";
+import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";
+import { HANDLER_HINTS, hintOf } from "../../replay/message_log/hints/kinds.ts";
 import type { Hint } from "../../replay/message_log/log_event.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
@@ -10,23 +10,9 @@ import { isFromLeader, ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
 import type { Churn, Stall } from "./run.ts";
 import { findElectionStall } from "./stall/elections.ts";
-import { type HealthyPeriod, periodOf } from "./stall/healthy_period.ts";
+import { type HealthyPeriod, MIN_REPEATS, periodOf } from "./stall/healthy_period.ts";
 import { findLeaderChanges, findStaleLeader, leaderTermsIn } from "./stall/leader_changes.ts";
 import { findReplicationStall, reignOf } from "./stall/replication.ts";
-import { type FoundStall, MIN_REPEATS } from "./stall/stall_facts.ts";
-import { describeStallFacts, diagnoseStallFacts } from "./stall/stalls.ts";
-
-/** These hints of the log show a wrong answer or request, which may be long past when the cluster stalls. */
-const ROOT_HINTS: readonly string[] = [
-  "term-decreases",
-  "misplaced-entries",
-  "wrong-last-entry",
-  "wrong-prev-term",
-  "conflict-kept",
-  "entries-duplicated",
-  "entries-truncated",
-  "wrong-ack",
-] satisfies readonly HandlerFacts["kind"][];
 
 /** The causes in the adapter, for a run whose messages show nothing. */
 const ADAPTER_CAUSES: readonly Cause<ObservedRun>[] = [
@@ -91,21 +77,19 @@ export function reasonForChurn(cluster: Cluster, { elapsedMs }: Churn, hints: re
   return reasonIn(period, hints, () => findLeaderChanges(period));
 }
 
-function reasonIn({ run, startMs }: HealthyPeriod, hints: readonly Hint[], find: () => FoundStall | null): Reason {
+function reasonIn({ run, startMs }: HealthyPeriod, hints: readonly Hint[], find: () => FoundHint | null): Reason {
   // Every kind of stall argues from a missing message, which may be one of those that were not understood.
   const found = isSilent(run) || run.unknown.some(({ at }) => at >= startMs) ? null : find();
-  const hint = found === null
-    ? null
-    : { kind: found.facts.kind, message: describeStallFacts(found.facts), evidence: evidenceOf(found.quotes) };
+  const hint = found && hintOf(found, { isSimulated: true, isDriven: true, hasAllSends: true }, { nameOf: String });
   if (run.cluster.machines.transcript.isOwn) return reasonForHost(run, found && mistakeOfStall(run, found.facts), hint);
-  const diagnosis = found === null ? diagnose(ADAPTER_CAUSES, run) : diagnoseStallFacts(found.facts);
-  const root = hints.find(({ kind }) => ROOT_HINTS.includes(kind));
+  const diagnosis = hint?.diagnosis ?? diagnose(ADAPTER_CAUSES, run);
+  const root = hints.find(({ kind }) => HANDLER_HINTS.get(kind)?.isRoot);
   if (root?.diagnosis === undefined || diagnosis.isProven || followsSnapshot(found)) return { hint, diagnosis };
   return { hint: root, diagnosis: root.diagnosis };
 }
 
 /** The log's hints about rejections do not know where a follower's snapshot ends. */
-function followsSnapshot(found: FoundStall | null): boolean {
+function followsSnapshot(found: FoundHint | null): boolean {
   const facts = found?.facts;
   return facts?.kind === "snapshot-repeated" || (facts?.kind === "appends-rejected" && facts.inSnapshot !== null);
 }

@@ -1,10 +1,10 @@
 /** The causes of a stall follow its facts, also where the small Raft has no bug that produces them. */
 import { assertEquals } from "@std/assert";
 import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
-import type { StallFacts } from "../../../effects/testing/fuzz/stall/stall_facts.ts";
-import { diagnoseStallFacts } from "../../../effects/testing/fuzz/stall/stalls.ts";
+import type { HintFacts } from "../../../effects/replay/message_log/hints/hint_facts.ts";
+import { hintOf } from "../../../effects/replay/message_log/hints/kinds.ts";
 
-type Rejections = StallFacts<"appends-rejected">;
+type Rejections = HintFacts<"appends-rejected">;
 
 const REJECTIONS: Rejections = {
   kind: "appends-rejected",
@@ -43,6 +43,8 @@ const ROWS: readonly (readonly [name: string, facts: Partial<Rejections>, causes
 
 for (const [name, facts, causes] of ROWS) {
   Deno.test(`the causes of endless rejections, if ${name}`, () => {
-    assertEquals(causeIds(diagnoseStallFacts({ ...REJECTIONS, ...facts })), causes);
+    const setting = { isSimulated: true, isDriven: true, hasAllSends: true };
+    const { diagnosis } = hintOf({ facts: { ...REJECTIONS, ...facts }, quotes: [] }, setting, { nameOf: String });
+    assertEquals(causeIds(diagnosis), causes);
   });
 }

@@ -1,7 +1,6 @@
-// The bugs that keep a Raft from making progress. The hints of a log and the stalls of `fuzz` both cite them, each
-// under its own conditions.
+// The bugs that keep a Raft from making progress. `kinds.ts` has the conditions under which a hint cites them.
 import { BUGS as SAFETY_BUGS } from "../../checks/causes/bugs.ts";
-import { type Cause, possibleIf, provenIf } from "../../checks/diagnosis.ts";
+import { type Cause, possibleIf } from "../../checks/diagnosis.ts";
 
 const BUGS = {
   // Many of these can also stall a cluster. A later text replaces one whose symptom then differs.
@@ -142,11 +141,6 @@ const BUGS = {
 export type Bug = keyof typeof BUGS;
 
 /** The bug may be the cause if `holds`. */
-export function possible<Facts>(bug: Bug, holds: (facts: Facts) => boolean = () => true): Cause<Facts> {
-  return { id: bug, when: (facts) => possibleIf(holds(facts)), text: BUGS[bug] };
-}
-
-/** No other bug can be the cause if `holds`. */
-export function proven<Facts>(bug: Bug, holds: (facts: Facts) => boolean = () => true): Cause<Facts> {
-  return { id: bug, when: (facts) => provenIf(holds(facts)), text: BUGS[bug] };
+export function possible<Facts>(bug: Bug, holds: (facts: Facts) => boolean | undefined = () => true): Cause<Facts> {
+  return { id: bug, when: (facts) => possibleIf(holds(facts) === true), text: BUGS[bug] };
 }

@@ -8,7 +8,7 @@ import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } fr
 import { entryOf } from "../../common/entry_of.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf } from "./hint.ts";
 import type { FoundHint, Quote } from "./hint_facts.ts";
-import { nodesIn } from "./hint_text.ts";
+import { nodesIn } from "./kinds.ts";
 
 /** What a peer does with a candidate's requests. Lines are 0 if there is none. */
 interface Voter {
@@ -271,7 +271,7 @@ class Elections {
       isDefaultLog(group) || !wonTerms.has(term) || wonTerms.size < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)
     ) return [];
     return [{
-      facts: { kind: "votes-without-leader", node, term, hasSpareVote },
+      facts: { kind: "votes-without-leader", node, term, isPreVote: false, hasSpareVote },
       quotes: [...voters].flatMap(([id, { answer }]): Quote[] =>
         answer?.verdict === "granted" ? [[answer.line, `${nodesIn(group, id)} grants its vote`]] : []
       ),

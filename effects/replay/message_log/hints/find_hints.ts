@@ -3,17 +3,15 @@
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
 import type { NodeId } from "../../../../core/entry.ts";
-import { describeDiagnosis } from "../../checks/diagnosis.ts";
 import { FORMATS } from "../formats.ts";
 import { type Events, type Hint, isUnreadable, type LogEvent, type LogGroup, peerMessageOf } from "../log_event.ts";
 import { addReign, type Reign } from "./campaigns.ts";
 import { findCommitHints } from "./follower_commit.ts";
 import { electionFinder } from "./elections.ts";
-import { findHandlerHints, isHandlerHint } from "./handlers.ts";
-import { evidenceOf, type NumberedGroup } from "./hint.ts";
-import { diagnoseHint } from "./hint_causes.ts";
+import { findHandlerHints } from "./handlers.ts";
+import type { NumberedGroup } from "./hint.ts";
 import type { FoundHint } from "./hint_facts.ts";
-import { describeHint, publicKindOf } from "./hint_text.ts";
+import { hintOf, isHandlerHint } from "./kinds.ts";
 import { leaderChangeFinders } from "./leader_changes.ts";
 import { replicationFinders } from "./replication.ts";
 import { findComplaints, findLostDataHints } from "./self_reports.ts";
@@ -64,19 +62,13 @@ export function findHints(group: LogGroup): readonly Hint[] {
     if (hints.every(({ facts }) => facts.kind === "commit-stalled")) hints.unshift(...findCommitHints(numbered));
   }
   // The stall that follows from a handler's wrong answer would suggest another cause.
-  const ofHandlers = hints.filter(({ facts }) => isHandlerHint({ kind: publicKindOf(facts.kind) }));
+  const ofHandlers = hints.filter(({ facts }) => isHandlerHint(facts));
   const isDriven = group.facts !== undefined;
-  const setting = { isDriven, isSimulated: isDriven || group.test !== null };
-  return (ofHandlers.length > 0 ? ofHandlers : hints).slice(0, MAX_HINTS).map(({ facts, quotes }) => {
-    const diagnosis = diagnoseHint(facts, setting);
-    const notes = new Map(evidenceOf(quotes).map(({ line, note }) => [lineAt(line), note]));
-    return {
-      kind: publicKindOf(facts.kind),
-      message: describeHint(facts, group.nameOf),
-      evidence: [...notes].map(([line, note]) => ({ line, note })),
-      cause: describeDiagnosis(diagnosis),
-      diagnosis,
-    };
+  const setting = { isDriven, isSimulated: isDriven || group.test !== null, hasAllSends: false };
+  return (ofHandlers.length > 0 ? ofHandlers : hints).slice(0, MAX_HINTS).map((found) => {
+    const hint = hintOf(found, setting, group);
+    const notes = new Map(hint.evidence.map(({ line, note }) => [lineAt(line), note]));
+    return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
   });
 }
 

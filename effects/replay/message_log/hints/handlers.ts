@@ -12,29 +12,8 @@ import { HeldEntries } from "../../common/held_entries.ts";
 import { type Events, type LogEvent, type LogGroup, messageOf, type Reply } from "../log_event.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { hasFailed, isFromLeader, type NumberedGroup } from "./hint.ts";
-import type { FoundHint, HandlerFacts, Quote, WrongRejection } from "./hint_facts.ts";
-import { publicKindOf } from "./hint_text.ts";
-
-/** The public kinds of these hints, the most likely root cause first. */
-const KINDS: readonly string[] = [
-  "term-decreases",
-  "misplaced-entries",
-  "wrong-last-entry",
-  "wrong-prev-term",
-  "conflict-kept",
-  "entries-duplicated",
-  "entries-truncated",
-  "match-rejected",
-  "wrong-ack",
-  "term-not-adopted",
-  "vote-not-cleared",
-  "vote-refused",
-  "term-not-raised",
-] satisfies readonly HandlerFacts["kind"][];
-
-export function isHandlerHint({ kind }: { readonly kind: string }): boolean {
-  return KINDS.includes(kind);
-}
+import type { FoundHint, HintFacts, Quote, WrongRejectionKind } from "./hint_facts.ts";
+import { HANDLER_HINTS } from "./kinds.ts";
 
 interface Call<M = PeerMessage> {
   readonly request: M;
@@ -43,19 +22,19 @@ interface Call<M = PeerMessage> {
 }
 
 /** An append that a follower should have accepted. */
-interface Rejection extends FoundHint<WrongRejection> {
+interface Rejection extends FoundHint<HintFacts<WrongRejectionKind>> {
   readonly line: number;
 }
 
 /** Reports one observation. A hint needs `min` of them with different `key`s. */
-type Report = (facts: HandlerFacts, min: number, key: unknown, quotes: readonly Quote[]) => void;
+type Report = (facts: HintFacts, min: number, key: unknown, quotes: readonly Quote[]) => void;
 
 export function findHandlerHints(group: NumberedGroup): readonly FoundHint[] {
   const calls = callsByNode(group.events);
   if (calls.size === 0) return [];
   const found = new Map<string, { readonly keys: Set<unknown>; readonly first: FoundHint; readonly min: number }>();
   const report: Report = (facts, min, key, quotes) =>
-    entryOf(found, publicKindOf(facts.kind), () => ({ keys: new Set(), first: { facts, quotes }, min })).keys.add(key);
+    entryOf(found, facts.kind, () => ({ keys: new Set(), first: { facts, quotes }, min })).keys.add(key);
   const run = new Run(group);
   checkPositions(run, report);
   checkEntryIndexes(group, report);
@@ -72,7 +51,7 @@ export function findHandlerHints(group: NumberedGroup): readonly FoundHint[] {
       report(first.facts, first.facts.kind === "entries-truncated" ? 1 : 2, line, first.quotes);
     }
   }
-  return KINDS.flatMap((kind) => {
+  return [...HANDLER_HINTS.keys()].flatMap((kind) => {
     const one = found.get(kind);
     return one !== undefined && one.keys.size >= one.min ? [one.first] : [];
   }).slice(0, 1);
@@ -205,7 +184,7 @@ function checkAppends(
     } else if (prev.index <= acked && prev.index >= commit && !isFirst && (prev.index === 0) === (prev.term === 0)) {
       // A follower may have compacted committed entries, and may reject the request that raises its term.
       if (ackLine < snapshotLine) continue;
-      const [kind, before]: readonly [WrongRejection["kind"], Quote] = shorterLine > 0
+      const [kind, before]: readonly [WrongRejectionKind, Quote] = shorterLine > 0
         ? ["entries-truncated", [shorterLine, "it accepts an append that ends earlier"]]
         : overlap?.isConflict
         ? ["conflict-kept", [overlap.line, `it accepts an entry that conflicts with its own at index ${overlap.index}`]]
@@ -258,7 +237,7 @@ function checkVotes(node: NodeId, calls: LazyList<Call>, run: Run, report: Repor
     };
     refusals.set(key, (refusals.get(key) ?? 0) + 1);
     if (refusals.get(key) === 5 && term >= lastLeader && !run.candidates.has(term + 1)) {
-      report({ kind: "term-not-raised", ...refusal }, 1, line, [[line, "the fifth refusal"]]);
+      report({ kind: "term-not-raised", node: from, voter: node, term }, 1, line, [[line, "the fifth refusal"]]);
     }
     const mayBeNewer = isNewer(last, request.last) || ledTerms.some((led) => led >= request.last.term && led < term);
     const hasVoted = vote?.request.term === term || run.candidates.get(term)?.has(node);

@@ -5,7 +5,7 @@ import { campaignOf, type Reign } from "./campaigns.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { type Finder, hasFailed, isDefaultLog, isFromLeader } from "./hint.ts";
 import type { FoundHint, Quote } from "./hint_facts.ts";
-import { nodesIn } from "./hint_text.ts";
+import { nodesIn } from "./kinds.ts";
 
 /** Leader changes that are further apart than this, on average, are routine. */
 const MAX_MEAN_TERM_MS = 300_000;
@@ -126,7 +126,10 @@ function findNeedlessCampaigns(
   }
   // Unit tests start elections directly and tick no clock, but they do not run for this many terms.
   if (isTypical(deposed) && deposed.length >= 5 && !sendsHeartbeats && isSilent) {
-    return [{ facts: { kind: "no-heartbeats", leaders: deposed.length }, quotes: deposed.slice(0, 2).flatMap(quotes) }];
+    return [{
+      facts: { kind: "no-heartbeats", terms: deposed.length, sendsSome: false },
+      quotes: deposed.slice(0, 2).flatMap(quotes),
+    }];
   }
   return [];
 }
@@ -165,7 +168,7 @@ function staleLeaderFinder(group: LogGroup): Finder {
   const finish = (): readonly FoundHint[] =>
     [...leaders].flatMap(([node, { hasSeenRequest, line, sent, term, told }]): readonly FoundHint[] =>
       told === null || group.played.has(node) || ![...sent.values()].some((count) => count >= minCount) ? [] : [{
-        facts: { kind: "stale-leader", node, term, hasSeenRequest },
+        facts: { kind: "stale-leader", node, term, seenIn: [hasSeenRequest ? "append" : "response"] },
         quotes: [told, [line, `it still acts as the leader of term ${term}`]],
       }]
     );

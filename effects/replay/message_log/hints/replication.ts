@@ -17,8 +17,8 @@ import {
   majorityOf,
   type NumberedGroup,
 } from "./hint.ts";
-import type { FoundHint, Quote } from "./hint_facts.ts";
-import { nodesIn, publicKindOf } from "./hint_text.ts";
+import { type FoundHint, type Loss, LOSSES } from "./hint_facts.ts";
+import { nodesIn } from "./kinds.ts";
 
 /** The number of times in a row that something happened, with its first and last line. */
 class Streak {
@@ -249,7 +249,8 @@ class Leader {
       failedCalls.count > 0 || !this.#group.played.has(id)
     );
     const perFollower = followers.flatMap(([id, follower]) => this.#diagnoseFollower(id, follower));
-    const kinds = perFollower.map(({ facts }) => publicKindOf(facts.kind));
+    // Rejections of an acknowledged index have a name of their own.
+    const kinds = perFollower.map(({ facts }) => "sinceAccepted" in facts && facts.sinceAccepted ? "lost" : facts.kind);
     const firstOfEachKind = perFollower.filter((_, i) => kinds.indexOf(kinds[i]) === i);
     const commit = followers.length === 0 ? [] : this.#diagnoseCommit(followers.map(([, follower]) => follower));
     return [
@@ -274,25 +275,34 @@ class Leader {
     const node = nodesIn(this.#group, id);
     const link = { leader: this.id, node: id };
     if (repeats.count >= this.#min(3, 8)) {
-      const quotes: Quote[] = [[repeats.first, "the leader retries"], [repeats.last, "it retries again"], [
-        openRejection,
-        `${node} rejects the append`,
-      ]];
-      const mayHaveRestarted = this.#group.mayRestart(id, matchLine, repeats.last);
+      const isAcknowledged = prev > 0 && prev <= match;
       const [snapshotLine, shorterLine] = [follower.shorter.InstallSnapshot, follower.shorter.Append]
-        .map(({ end, line }) => end < match && line > follower.matchedLine ? line : 0);
-      const losses = { mayHaveRestarted, hasShorterSnapshot: snapshotLine > 0, hasShorterAppend: shorterLine > 0 };
-      return prev > 0 && prev <= match
-        ? [{
-          facts: { kind: "acknowledged-index-rejected", ...link, prev, ...losses },
-          quotes: [
-            [matchLine, `${node} acknowledges index ${match}`],
-            [snapshotLine, `${node} gets a snapshot that ends earlier`],
-            [shorterLine, `${node} gets an append that ends earlier`],
-            ...quotes,
-          ],
-        }]
-        : [{ facts: { kind: "appends-rejected", ...link, prev, count: repeats.count }, quotes }];
+        .map(({ end, line }) => isAcknowledged && end < match && line > follower.matchedLine ? line : 0);
+      const hasHappened: Record<Loss, boolean> = {
+        crash: this.#group.facts !== undefined && this.#group.mayRestart(id, matchLine, repeats.last),
+        compaction: this.#group.compacts(id, matchLine, repeats.last),
+        snapshot: snapshotLine > 0,
+        shorterAppend: shorterLine > 0,
+      };
+      const sinceAccepted = isAcknowledged ? LOSSES.filter((loss) => hasHappened[loss]) : null;
+      return [{
+        facts: {
+          kind: "appends-rejected",
+          ...link,
+          prev,
+          count: repeats.count,
+          sinceAccepted,
+          hasAnyAccepted: match > 0,
+        },
+        quotes: [
+          [isAcknowledged ? matchLine : 0, `${node} acknowledges index ${match}`],
+          [snapshotLine, `${node} gets a snapshot that ends earlier`],
+          [shorterLine, `${node} gets an append that ends earlier`],
+          [repeats.first, "the leader retries"],
+          [repeats.last, "it retries again"],
+          [openRejection, `${node} rejects the append`],
+        ],
+      }];
     }
     if (snapshots.count >= this.#min(3, 8)) {
       return [{
@@ -300,14 +310,15 @@ class Leader {
           kind: "snapshot-repeated",
           ...link,
           count: snapshots.count + 1,
-          isAcknowledged: match >= follower.snapshotIndex,
+          ...match >= follower.snapshotIndex && { isAnswered: true, isAckTooLow: false },
         },
         quotes: [[snapshots.first, "a snapshot is repeated"], [snapshots.last, "and again"]],
       }];
     }
+    const lagging = { kind: "lagging-follower", ...link, lastIndex: this.#lastIndex } as const;
     if (idle.count >= this.#min(this.#waitsForHeartbeat ? 3 : 1, 8)) {
       return [{
-        facts: { kind: "entries-not-sent", ...link, lastIndex: this.#lastIndex },
+        facts: { ...lagging, answersHeartbeats: true, hasRejected: false },
         quotes: [
           [matchLine, `${node} acknowledges index ${match}`],
           [this.#lastIndexLine, `the leader has index ${this.#lastIndex}`],
@@ -320,14 +331,19 @@ class Leader {
       unanswered.count === 0
     ) {
       return [{
-        facts: { kind: "append-not-retried", ...link },
+        facts: {
+          ...lagging,
+          answersHeartbeats: false,
+          hasRejected: true,
+          latest: { kind: "append", isAcknowledged: false },
+        },
         quotes: [[appendLine, "the leader's last append"], [openRejection, `${node} rejects it`]],
       }];
     }
     if (follower.answeredBeats >= this.#min(3, 12)) {
-      const { first, last } = follower.unansweredAppends;
+      const { count, first, last } = follower.unansweredAppends;
       return [{
-        facts: { kind: "appends-unanswered", ...link },
+        facts: { kind: "unanswered-requests", ...link, count, answersHeartbeats: true },
         quotes: [[first, "the first unanswered append"], [last, "the last one"]],
       }];
     }
@@ -335,7 +351,7 @@ class Leader {
     const { count } = this.#sendsHeartbeats ? follower.unansweredBeats : unanswered;
     if (Math.min(count, follower.missingResponses) >= this.#min(3, 12)) {
       return [{
-        facts: { kind: "leader-unanswered", ...link, count: unanswered.count },
+        facts: { kind: "unanswered-requests", ...link, count: unanswered.count, answersHeartbeats: false },
         quotes: [[unanswered.first, "the first unanswered message"], [unanswered.last, "the last one"]],
       }];
     }

@@ -2,6 +2,7 @@
 import type { EntryId } from "../../../../core/entry.ts";
 import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
 import { pushTo } from "../../../replay/common/push_to.ts";
+import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
 import {
   endOf,
   highest,
@@ -12,8 +13,7 @@ import {
   type ObservedRun,
   type Request,
 } from "../observed_run.ts";
-import { firstTimeoutOf, type HealthyPeriod } from "./healthy_period.ts";
-import { type FoundStall, MIN_REPEATS, type StallFacts } from "./stall_facts.ts";
+import { firstTimeoutOf, type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 
 /** A node that does not campaign within this many election timeouts never will. */
 const MIN_PASSIVE_TIMEOUTS = 10;
@@ -24,7 +24,7 @@ const MAX_CAMPAIGNS = 40;
 type Campaign = readonly Request[];
 
 /** A mistake in one handler comes first, because the others may only show its effects. */
-export function findElectionStall(period: HealthyPeriod): FoundStall | null {
+export function findElectionStall(period: HealthyPeriod): FoundHint | null {
   const campaigns = campaignsIn(period);
   return findFixedTerm(period) ?? findUnclaimedWin(period, campaigns) ?? findWithheldVote(period, campaigns) ??
     findStaleCandidate(campaigns) ?? findPassiveNodes(period) ?? findSplitVotes(period, campaigns);
@@ -49,20 +49,20 @@ function grantsOf(campaign: Campaign): readonly Request[] {
   return campaign.filter(({ response }) => response?.isPositive && response.arrived !== null);
 }
 
-function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundStall | null {
+function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundHint | null {
   const votes = requests.filter(({ kind }) => kind === "vote");
   for (const node of nodes) {
     const own = votes.filter(({ from }) => from === node);
     if (own.length < MIN_REPEATS * nodes.length || own.some(({ term }) => term !== own[0].term)) continue;
     return {
-      facts: { kind: "term-not-raised", node, term: own[0].term, requests: own.length },
+      facts: { kind: "term-not-raised", node, voter: own[0].to, term: own[0].term },
       quotes: [[lineOf(own.at(0)), "one request"], [lineOf(own.at(-1)), "a later one"]],
     };
   }
   return null;
 }
 
-function findUnclaimedWin({ requests, run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundStall | null {
+function findUnclaimedWin({ requests, run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
   const nextOf = ([{ from, sent }]: Campaign): Request | undefined =>
     campaigns.find(([one]) => one.from === from && one.sent.order > sent.order)?.[0];
   const isDeposed = (campaign: Campaign, before: number): boolean =>
@@ -138,7 +138,7 @@ function logOf({ requests, run }: HealthyPeriod, node: number): EntryId | null {
   return run.requests.some(isFromLeader) ? null : { index: -Infinity, term: -Infinity };
 }
 
-function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[]): FoundStall | null {
+function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
   const { nodes, run } = period;
   const votes = votesIn(run);
   const votesOf = (voter: number): readonly Vote[] => votes.get(voter) ?? [];
@@ -167,7 +167,7 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
     const hasNeverVoted = ({ term, to }: Request): boolean => (votesOf(to).at(0)?.term ?? Infinity) > term;
     const isNewerLog = ({ position }: Request): boolean => firstLead < Infinity && isNewer(position, log);
     const accepted = acceptedBy(run, last.from);
-    const facts: StallFacts = {
+    const facts: HintFacts = {
       kind: "vote-withheld",
       voter,
       candidate: last.from,
@@ -200,8 +200,8 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
   return null;
 }
 
-function findStaleCandidate(campaigns: readonly Campaign[]): FoundStall | null {
-  const found = campaigns.flatMap((campaign, i): readonly FoundStall[] => {
+function findStaleCandidate(campaigns: readonly Campaign[]): FoundHint | null {
+  const found = campaigns.flatMap((campaign, i): readonly FoundHint[] => {
     const next = campaigns.find(([one], j) => j > i && one.from === campaign[0].from)?.[0];
     const told = campaign.map(({ response }) => response).find((response) =>
       next !== undefined && response?.arrived && response.arrived.order < next.sent.order && !response.isPositive &&
@@ -228,7 +228,7 @@ function passiveNodesIn({ endMs, nodes, requests, run, startMs }: HealthyPeriod)
   );
 }
 
-function findPassiveNodes(period: HealthyPeriod): FoundStall | null {
+function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   const { endMs, requests, run, startMs } = period;
   const nodes = passiveNodesIn(period);
   if (nodes.length === 0) return null;
@@ -281,7 +281,7 @@ function isRegular(intervals: readonly number[], tickMs: number): boolean {
   return intervals.length >= MIN_REPEATS && Math.max(...intervals) - Math.min(...intervals) <= tickMs;
 }
 
-function findSplitVotes({ run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundStall | null {
+function findSplitVotes({ run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
   const split = splitTermsOf(campaigns);
   if (split.length === 0) return null;
   const intervals = intervalsOf(campaigns);

@@ -1,6 +1,9 @@
 // The end of a run, in which some nodes are up and connected. A missing message was then never sent.
 import type { ObservedRun, Request, Response } from "../observed_run.ts";
 
+/** A pattern counts once it has repeated this often. */
+export const MIN_REPEATS = 3;
+
 export interface HealthyPeriod {
   readonly run: ObservedRun;
   readonly nodes: readonly number[];

@@ -1,5 +1,6 @@
 // Finds out why leaders are replaced although every message arrives, or why one does not step down.
 import { pushTo } from "../../../replay/common/push_to.ts";
+import type { FoundHint } from "../../../replay/message_log/hints/hint_facts.ts";
 import {
   highest,
   isCampaign,
@@ -9,9 +10,8 @@ import {
   type Request,
   type Response,
 } from "../observed_run.ts";
-import { firstTimeoutOf, type HealthyPeriod } from "./healthy_period.ts";
+import { firstTimeoutOf, type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 import { findLaggingFollower, type Reign, reignOf } from "./replication.ts";
-import { type FoundStall, MIN_REPEATS } from "./stall_facts.ts";
 
 const MAX_REIGNS = 20;
 
@@ -32,7 +32,7 @@ export function leaderTermsIn({ requests }: HealthyPeriod): readonly number[] {
 }
 
 /** The most frequent way in which the terms end. */
-export function findLeaderChanges(period: HealthyPeriod): FoundStall | null {
+export function findLeaderChanges(period: HealthyPeriod): FoundHint | null {
   const byKind = new Map<Ending["kind"], Ending[]>();
   for (const term of leaderTermsIn(period).slice(-MAX_REIGNS)) {
     const ending = endingOf(period, reignOf(period, term));
@@ -44,6 +44,7 @@ export function findLeaderChanges(period: HealthyPeriod): FoundStall | null {
   const { leader } = reign;
   const node = challenge.from;
   const terms = endings.length;
+  const silence = { leader, node, ms: silenceMs };
   const quotes = [
     [lineOf(heard ?? reign.requests.at(0)), heard ? `node ${node} hears from its leader` : `node ${leader} leads`],
     [lineOf(challenge), `node ${node} campaigns`],
@@ -52,10 +53,10 @@ export function findLeaderChanges(period: HealthyPeriod): FoundStall | null {
     case "own":
       return { facts: { kind: "leader-campaigns", leader, terms }, quotes };
     case "neglected":
-      return findLaggingFollower(reign, node, false);
+      return findLaggingFollower(reign, node);
     case "silent": {
       const sendsSome = endings.some(({ reign }) => sendsHeartbeats(reign));
-      return { facts: { kind: "no-heartbeats", leader, node, terms, silenceMs, sendsSome }, quotes };
+      return { facts: { kind: "no-heartbeats", terms, silence, sendsSome }, quotes };
     }
     case "heard": {
       const wasCandidate = endings.every(({ challenge, reign }) =>
@@ -63,18 +64,8 @@ export function findLeaderChanges(period: HealthyPeriod): FoundStall | null {
       );
       const hasShortTimeout = shortestTimeoutOf(period.run) <= 2 * highest(endings.map((one) => one.silenceMs));
       const hadRejected = endings.every(({ heard }) => heard?.response?.isPositive === false);
-      return {
-        facts: {
-          kind: "campaigns-despite-heartbeats",
-          node,
-          terms,
-          silenceMs,
-          wasCandidate,
-          hadRejected,
-          hasShortTimeout,
-        },
-        quotes,
-      };
+      const facts = { terms, silence, wasCandidate, hadRejected, hasShortTimeout };
+      return { facts: { kind: "campaigns-despite-heartbeats", ...facts }, quotes };
     }
   }
 }
@@ -119,7 +110,7 @@ function sendsHeartbeats({ period: { run }, requests }: Reign): boolean {
   );
 }
 
-export function findStaleLeader(period: HealthyPeriod): FoundStall | null {
+export function findStaleLeader(period: HealthyPeriod): FoundHint | null {
   for (const term of leaderTermsIn(period).slice(0, MAX_REIGNS)) {
     const { leader, requests } = reignOf(period, term);
     // The messages of one step may already be on their way.
@@ -135,7 +126,7 @@ export function findStaleLeader(period: HealthyPeriod): FoundStall | null {
     const first = told.append ?? told.response ?? told.vote;
     if (first === undefined) continue;
     return {
-      facts: { kind: "stale-leader", node: leader, term, higherTerm: first.term, seenIn },
+      facts: { kind: "stale-leader", node: leader, term, seenIn },
       quotes: [
         [lineOf(first), `it receives a message of term ${first.term}`],
         [lineOf(requests.at(-1)), `it still acts as the leader of term ${term}`],

@@ -3,6 +3,7 @@
 //
 // Implementations count the commit index and the applied index from other bases than `prevLogIndex`. So an index is
 // behind only by more than one, which the proposals of a whole period make it.
+import { type FoundHint, type Loss, LOSSES } from "../../../replay/message_log/hints/hint_facts.ts";
 import {
   acknowledgedBy,
   endOf,
@@ -14,8 +15,7 @@ import {
   type Request,
   type Response,
 } from "../observed_run.ts";
-import type { HealthyPeriod } from "./healthy_period.ts";
-import { type FoundStall, MIN_REPEATS, type StallFacts } from "./stall_facts.ts";
+import { type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 
 const MIN_COMMIT_TIMEOUTS = 4;
 
@@ -52,7 +52,7 @@ function commitOf({ allRequests }: Reign): number {
   return highest(allRequests.map(({ commit }) => commit ?? 0));
 }
 
-export function findReplicationStall(reign: Reign, behind: readonly number[]): FoundStall | null {
+export function findReplicationStall(reign: Reign, behind: readonly number[]): FoundHint | null {
   const followers = reign.period.nodes.filter((node) => node !== reign.leader);
   // A leader that applies nothing may be waiting for any follower.
   for (const node of followers.filter((id) => behind.includes(id) || behind.includes(reign.leader))) {
@@ -65,7 +65,7 @@ export function findReplicationStall(reign: Reign, behind: readonly number[]): F
   return findStuckCommit(reign) ?? findMissingEntries(reign) ?? findUnappliedCommit(reign, behind);
 }
 
-function findStuckFollower(reign: Reign, node: number): FoundStall | null {
+function findStuckFollower(reign: Reign, node: number): FoundHint | null {
   const sent = reign.requests.filter(({ to }) => to === node);
   const replication = sent.filter(isReplication);
   const snapshots = replication.filter(({ kind }) => kind === "snapshot");
@@ -79,14 +79,18 @@ function findStuckFollower(reign: Reign, node: number): FoundStall | null {
   if (!isLagging) return null;
   const accepted = replication.filter(({ entries, response }) => entries.length > 0 && response?.isPositive);
   if (accepted.length >= MIN_REPEATS) return findRepeatedAppend(reign, node, accepted);
-  return replication.some(hasPayload) ? null : findLaggingFollower(reign, node, sent.length > 0);
+  return replication.some(hasPayload) ? null : findLaggingFollower(reign, node);
+}
+
+function answersHeartbeats({ requests }: Reign, node: number): boolean {
+  return requests.some((one) => one.to === node && !hasPayload(one) && one.response !== null);
 }
 
 function hasPayload({ entries, kind }: Request): boolean {
   return kind === "snapshot" || entries.length > 0;
 }
 
-export function findLaggingFollower(reign: Reign, node: number, getsHeartbeats: boolean): FoundStall | null {
+export function findLaggingFollower(reign: Reign, node: number): FoundHint | null {
   const { allRequests, leader, period: { run } } = reign;
   const match = matchOf(reign, node);
   const lastIndex = Math.max(reign.lastIndex, run.snapshotOf(leader));
@@ -102,11 +106,9 @@ export function findLaggingFollower(reign: Reign, node: number, getsHeartbeats: 
       leader,
       node,
       lastIndex,
-      getsHeartbeats,
+      answersHeartbeats: answersHeartbeats(reign, node),
       needsSnapshot: run.snapshotOf(leader) > match,
-      latest: latest === undefined
-        ? null
-        : { kind: latest.kind === "snapshot" ? "snapshot" : "append", isAcknowledged },
+      latest: latest && { kind: latest.kind === "snapshot" ? "snapshot" : "append", isAcknowledged },
       hasRejected,
     },
     quotes: [
@@ -116,7 +118,7 @@ export function findLaggingFollower(reign: Reign, node: number, getsHeartbeats: 
   };
 }
 
-function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Request[]): FoundStall {
+function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Request[]): FoundHint {
   const { allRequests, leader, period: { run }, requests } = reign;
   const last = snapshots.findLast(({ response }) => response !== null) ?? snapshots[snapshots.length - 1];
   const { index, term } = last.position;
@@ -138,7 +140,9 @@ function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Re
       count: snapshots.length,
       isAnswered: last.response !== null,
       isAckTooLow: isAckTooLow(last),
-      isInstalled: run.cluster.machines.hasSnapshots ? run.reachedBy(node) + 1 >= snapshots[0].position.index : null,
+      isInstalled: run.cluster.machines.hasSnapshots
+        ? run.reachedBy(node) + 1 >= snapshots[0].position.index
+        : undefined,
       rejectsNextAppend: next !== undefined,
       hasWrongPrevTerm: next?.position.index === index && term > 0 && next.position.term !== term,
       hadConflict: allRequests.some(({ kind, position: snapshot, to }) =>
@@ -160,7 +164,8 @@ function hasOtherTerm({ response, term }: Request): boolean {
   return response !== null && response.term !== term;
 }
 
-function findSilence({ leader, period, allRequests }: Reign, node: number, sent: readonly Request[]): FoundStall {
+function findSilence(reign: Reign, node: number, sent: readonly Request[]): FoundHint {
+  const { allRequests, leader, period } = reign;
   const { requests, responses, run } = period;
   const last = sent[sent.length - 1];
   const answers = run.requests.filter(isReplication).map(({ response }) => response);
@@ -173,6 +178,7 @@ function findSilence({ leader, period, allRequests }: Reign, node: number, sent:
       leader,
       node,
       count: sent.length,
+      answersHeartbeats: answersHeartbeats(reign, node),
       isAlive: [...requests, ...responses].some(({ from }) => from === node),
       hasEverAccepted: answers.some((one) => one?.isPositive),
       hasEverRejected: answers.some((one) => one?.isPositive === false && one.term === one.request?.term),
@@ -183,7 +189,7 @@ function findSilence({ leader, period, allRequests }: Reign, node: number, sent:
   };
 }
 
-function findRejections(reign: Reign, node: number, rejected: readonly Request[]): FoundStall {
+function findRejections(reign: Reign, node: number, rejected: readonly Request[]): FoundHint {
   const { allRequests, leader, period: { run } } = reign;
   const lowest = rejected.reduce((a, b) => b.position.index < a.position.index ? b : a);
   const { index: prev, term: prevTerm } = lowest.position;
@@ -194,6 +200,14 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
   );
   const shorter = accepted?.response ? shorterAppendAfter(run, accepted.response, prev) : undefined;
   const older = accepted?.response ? olderSnapshotAfter(run, accepted.response, prev) : undefined;
+  const hasEvent = (kind: "crash" | "compaction" | "restore"): boolean =>
+    run.eventsOf(node, kind).some(({ order }) => order > (accepted?.response?.sent.order ?? Infinity));
+  const hasHappened: Record<Loss, boolean> = {
+    crash: hasEvent("crash"),
+    compaction: hasEvent("compaction"),
+    snapshot: hasEvent("restore") || older !== undefined,
+    shorterAppend: shorter !== undefined,
+  };
   const snapshot = run.snapshotOf(node);
   return {
     facts: {
@@ -205,7 +219,7 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
       hasWrongPrevTerm: shown !== undefined && termAt(shown) !== prevTerm,
       inSnapshot: snapshot === 0 || prev > snapshot ? null : prev === snapshot ? "atEnd" : "within",
       needsSnapshot: prev <= run.snapshotOf(leader),
-      sinceAccepted: accepted?.response ? eventsSince(run, accepted.response, prev) : null,
+      sinceAccepted: accepted?.response ? LOSSES.filter((loss) => hasHappened[loss]) : null,
       hasAnyAccepted: run.requests.some(({ kind, response }) => kind === "append" && response?.isPositive),
       sendsSnapshots: run.requests.some(({ kind }) => kind === "snapshot"),
       goesBack: goesBack(run),
@@ -224,22 +238,6 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
       [shown !== undefined && termAt(shown) !== prevTerm ? lineOf(shown) : 0, "the leader shows the entry's term"],
     ],
   };
-}
-
-/** What may have removed the entry at `index` from the log of the node that has acknowledged it. */
-function eventsSince(
-  run: ObservedRun,
-  acknowledgement: Response,
-  index: number,
-): NonNullable<StallFacts<"appends-rejected">["sinceAccepted"]> {
-  const { from: node, sent } = acknowledgement;
-  return [
-    ...(["crash", "compaction", "restore"] as const).filter((kind) =>
-      run.eventsOf(node, kind).some(({ order }) => order > sent.order) ||
-      (kind === "restore" && olderSnapshotAfter(run, acknowledgement, index) !== undefined)
-    ),
-    ...shorterAppendAfter(run, acknowledgement, index) !== undefined ? ["shorterAppend" as const] : [],
-  ];
 }
 
 /** A node may drop entries for a late snapshot without restoring it. */
@@ -271,7 +269,7 @@ function goesBack({ requests }: ObservedRun): boolean {
   });
 }
 
-function findRepeatedAppend({ leader }: Reign, node: number, accepted: readonly Request[]): FoundStall | null {
+function findRepeatedAppend({ leader }: Reign, node: number, accepted: readonly Request[]): FoundHint | null {
   const last = accepted[accepted.length - 1];
   const { index } = endOf(last);
   // The follower is only slow to catch up.
@@ -297,7 +295,7 @@ function replicatedOf(reign: Reign, copies: number = reign.period.run.majority):
   return Math.min(matches[copies - 1], lastIndex);
 }
 
-function findStuckCommit(reign: Reign): FoundStall | null {
+function findStuckCommit(reign: Reign): FoundHint | null {
   const { allRequests, leader, period: { run }, requests, term } = reign;
   const [commit, replicated] = [commitOf(reign), replicatedOf(reign)];
   // Formats that omit the terms of entries give them as 0.
@@ -330,7 +328,7 @@ function findStuckCommit(reign: Reign): FoundStall | null {
   };
 }
 
-function findMissingEntries(reign: Reign): FoundStall | null {
+function findMissingEntries(reign: Reign): FoundHint | null {
   const { allRequests, leader, period, requests } = reign;
   const earlier = allRequests.filter(({ sent }) => sent.at < period.startMs);
   const grows = (measure: (request: Request) => number): boolean =>
@@ -346,7 +344,7 @@ function findMissingEntries(reign: Reign): FoundStall | null {
   };
 }
 
-function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundStall | null {
+function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint | null {
   const { leader, period: { nodes, run, startMs }, requests } = reign;
   const node = behind.find((id) => id !== leader) ?? leader;
   const told = requests.filter((one) => node === leader || (one.to === node && one.response?.isPositive));
