@@ -46,6 +46,13 @@ export function spaceLimitOf(error: unknown, options: NoSpaceOptions = {}): Spac
   return (platform === "win32" ? WINDOWS : platform === "linux" ? LINUX : MACOS_AND_BSD)[Number(number)] ?? null;
 }
 
+/** Returns an error whose cause `spaceLimitOf` still finds after space has been freed. */
+export function withSpaceCause(error: unknown, directory: string): unknown {
+  const limit = isSqliteIoError(error) ? probe(directory) : null;
+  if (limit === null) return error;
+  return Object.assign(new Error(NO_SPACE[limit], { cause: error }), { code: limit === "quota" ? "EDQUOT" : "ENOSPC" });
+}
+
 /** Whether SQLite hides the system's error, as it does at a quota, and if it cannot extend its shared memory. */
 export function isSqliteIoError(error: unknown): boolean {
   return SQLITE_IO_ERROR.test(reasonOf(error));

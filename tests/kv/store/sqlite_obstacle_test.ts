@@ -1,9 +1,14 @@
 // A SQLite store that another connection or a quota obstructs. `life_test.ts` has real full volumes.
 import fs from "node:fs";
+import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
+import { assertEquals, assertGreater, assertLessOrEqual, assertThrows } from "@std/assert";
+import { stub } from "@std/testing/mock";
+import { CheckpointRoom } from "../../../effects/kv/store/sqlite/checkpoint_room.ts";
+import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { spaceLimitOf } from "../../../effects/runtime/input/no_space.ts";
 import { borrowedBytes, obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -88,6 +93,35 @@ test("a commit at a quota changes nothing, and succeeds once the quota is raised
   }
   assertEquals([commit(), writer.status.applied, writer.status.commitObstacle], [true, 1, null]);
   writer.close();
+});
+
+test("a commit at a quota is recognized although its failure frees the room for the checkpoint", () => {
+  const path = `${tempDirectory()}/pairs-1.db`;
+  const database = new DatabaseSync(path);
+  database.exec(`PRAGMA page_size = ${PAGE_BYTES}; PRAGMA journal_mode = WAL; CREATE TABLE rows (value)`);
+  const room = new CheckpointRoom(path, database, Infinity);
+  database.exec("BEGIN");
+  room.begin();
+  database.exec("INSERT INTO rows VALUES (zeroblob(100000))");
+  const { writeSync } = fs;
+  // The quota is reached once the database file is extended, and no longer after it has shrunk.
+  using _writes = stub(
+    fs,
+    "writeSync",
+    ((...args: Parameters<typeof writeSync>) => {
+      if (fs.statSync(path).size > 100_000 && args[1].length > PAGE_BYTES) {
+        throw Object.assign(new Error("EDQUOT: unknown error, write"), { code: "EDQUOT" });
+      }
+      return writeSync(...args);
+    }) as typeof writeSync,
+  );
+  using _commit = stub(database, "exec", () => {
+    throw new Error("disk I/O error");
+  });
+  const error = assertThrows(() => room.commit());
+  assertEquals([spaceLimitOf(error, { directory: dirname(path) }), fs.statSync(path).size < 100_000], ["quota", true]);
+  database.close();
+  room.close();
 });
 
 landingTest("the empty file that a client creates for a wrong name does not replace the database", async () => {

@@ -9,7 +9,7 @@ import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { volumeSpace } from "../../../runtime/disk/volume.ts";
-import { spaceLimitOf } from "../../../runtime/input/no_space.ts";
+import { spaceLimitOf, withSpaceCause } from "../../../runtime/input/no_space.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { PAGE_BYTES } from "./schema.ts";
 
@@ -51,8 +51,9 @@ export class CheckpointRoom {
       this.#extend(needed);
       this.#database.exec("COMMIT");
     } catch (error) {
+      const failure = withSpaceCause(error, dirname(this.#path));
       this.#shrink(Math.max(size, this.#committedBytes));
-      throw error;
+      throw failure;
     }
   }
 
