@@ -14,6 +14,7 @@ import {
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import type { Ways } from "../../runtime/findings/finding.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
@@ -96,14 +97,26 @@ function* lossFacts(
       !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
     const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
     if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
-      const healed = link.heard.find((at) => at >= span.to) ?? Infinity;
-      // A campaigning node sends only every one or two election timeouts.
-      const isOngoing = span.to > whole.to - 2 * timeoutMs && healed === Infinity;
-      const end = isOngoing ? { to: Infinity } : { isEndUnknown: healed - span.to >= timeoutMs };
-      yield fact({ type: "Cut", ...waysOf(link) }, { ...span, ...end });
+      yield* cutFacts(link, group, cluster);
     } else if (lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages && !isAtEnd) {
       yield fact({ type: "LostMessages", ...waysOf(link), lost, of: messages.length }, span);
     }
+  }
+}
+
+/** One fact for each long outage. An arrival ends an outage, so a message that was lost shortly before is no part of it. */
+function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedCluster): Iterable<TimedCause> {
+  const { span: whole, timeoutMs } = cluster;
+  const { heard } = link;
+  for (const [next, parts] of groupBy(silences, ({ to }) => countUpTo(heard.length, (i) => heard[i], to - 1))) {
+    const span = enclosingSpan(parts);
+    if (lengthOf(span) < timeoutMs) continue;
+    const healed = heard[next] ?? Infinity;
+    // A campaigning node sends only every one or two election timeouts.
+    const isOngoing = span.to > whole.to - 2 * timeoutMs && healed === Infinity;
+    const end = isOngoing ? { to: Infinity } : { isEndUnknown: healed - span.to >= timeoutMs };
+    const betweenArrivals = { from: heard[next - 1] ?? -Infinity, to: healed };
+    yield { ...fact({ type: "Cut", ...waysOf(link) }, { ...span, ...end }), betweenArrivals };
   }
 }
 

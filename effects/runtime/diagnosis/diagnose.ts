@@ -346,17 +346,24 @@ interface Incident extends TimedCause {
   readonly episodes: readonly TimedCause[];
 }
 
+/** The facts about one node or one pair of nodes that lie close together. */
+type Group = TimedCause & Pick<Incident, "parts">;
+
 function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs, end }: Evidence): readonly Incident[] {
   const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
     .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
   // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
-  const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause }));
+  const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause, parts }));
   const isNear = (a: number, b: number, withinMs = THRESHOLDS.recoveryTimeouts * timeoutMs): boolean =>
     a === b || Math.abs(a - b) <= withinMs;
-  const coincide = (a: TimedCause, b: TimedCause): boolean =>
+  // A link that failed after another, or recovered long before it, had an outage of its own.
+  const worksDuring = (a: Group, b: Group): boolean =>
+    hasWorked(a.parts, { from: b.from + MIN_WORKING_MS, to: a.from + MIN_WORKING_MS }) ||
+    hasWorked(a.parts, { from: a.to, to: b.to - timeoutMs });
+  const coincide = (a: Group, b: Group): boolean =>
     a.cause.type === "Crashed"
       ? isNear(a.from, b.from, crashPrecisionMs) && isNear(a.to, b.to, crashPrecisionMs)
-      : isNear(a.from, b.from) &&
+      : isNear(a.from, b.from) && !worksDuring(a, b) && !worksDuring(b, a) &&
         (Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true);
   const simultaneous = groupBy(groups.keys(), (i) => {
     const { cause } = spans[i];
@@ -406,10 +413,20 @@ function episodesOf(whole: TimedCause, parts: readonly TimedCause[], timeoutMs: 
 function outagesOf(parts: readonly TimedCause[]): readonly Span[] {
   const outages: Omit<TimedCause, "cause">[] = [];
   for (const next of groupNearby(parts, MIN_WORKING_MS).map(extentOf)) {
-    const unfinished = outages.at(-1)?.isEndUnknown ? outages.pop() : undefined;
+    const last = outages.at(-1);
+    const unfinished = last?.isEndUnknown && !hasWorked(parts, { from: last.to, to: next.from })
+      ? outages.pop()
+      : undefined;
     outages.push({ ...next, from: (unfinished ?? next).from });
   }
   return outages;
+}
+
+/** Whether a link of these cuts is known to have carried a message during `span`. */
+function hasWorked(cuts: readonly TimedCause[], span: Span): boolean {
+  return cuts.some(({ betweenArrivals: gap }) =>
+    gap !== undefined && [gap.from, gap.to].some((at) => at >= span.from && at < span.to)
+  );
 }
 
 function byLinks(parts: readonly TimedCause[]): readonly (readonly TimedCause[])[] {
@@ -480,7 +497,10 @@ function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
     case "FailedRequests":
       return { ...cause, refused: sum(cause, (one) => one.refused), undecided: sum(cause, (one) => one.undecided) };
     case "Cut": {
-      const outages = outagesOf(parts);
+      // An outage of a rarely used link can cover a time in which another link of the same incident worked.
+      const byLink = groupBy(parts, ({ cause }) => "senders" in cause ? `${cause.senders} ${cause.receivers}` : "");
+      const recorded = [...byLink.values()].filter(([first]) => first.betweenArrivals !== undefined);
+      const [outages] = [parts, ...recorded].map(outagesOf).sort((a, b) => b.length - a.length);
       const longestMs = maxOf(outages, ({ from, to }) => Math.min(to, end) - from);
       return { ...cause, ...mergeLinks(all(cause)), ...outages.length > 1 && { times: outages.length, longestMs } };
     }

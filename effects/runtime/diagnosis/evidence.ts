@@ -10,6 +10,8 @@ export interface TimedCause extends Span {
   readonly activeMs?: number;
   /** Set if the measurement merely stopped at `to`, so that the fault may have lasted longer. */
   readonly isEndUnknown?: boolean;
+  /** For a cut in a recording, the last arrival before it and the first one after it. The link worked at both times. */
+  readonly betweenArrivals?: Span;
 }
 
 export interface Election {

@@ -18,7 +18,7 @@ import {
   hostThat,
   storm,
   TICK_MS,
-  type TimedCluster,
+  TimedCluster,
 } from "./timed_runs.ts";
 
 const seeds = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1);
@@ -187,3 +187,33 @@ for (const mistake of [null, "steps a stale state after an await"] as const) {
     assertEquals([...kinds].sort(), ["crash", "partition", "pause"]);
   });
 }
+
+landingTest(
+  "explain reports no cut for a time in which the link carried messages, also on a lossy network",
+  async () => {
+    let cuts = 0;
+    for (const seed of seeds(times(100, 5))) {
+      const cluster = new TimedCluster(seed, { loss: 0.05 });
+      for (const id of [1, 2, 3]) cluster.start(id);
+      await cluster.work(4_000);
+      for (let round = 0; round < 3; round++) {
+        const ms = 1_500 + Math.round(2_000 * cluster.random());
+        cluster.partition(1 + Math.floor(3 * cluster.random()), ms);
+        await cluster.work(ms + 600 + 2_000 * cluster.random());
+      }
+      await cluster.work(3_000);
+      const timeline = right(await openTimeline([saved(sharedFile(cluster.shared))]));
+      for (const { cause, from, to } of findingsOf(timeline)) {
+        if (cause.type !== "Cut" || cause.times !== undefined) continue;
+        cuts++;
+        const isCut = (a: number, b: number): boolean => cause.senders.includes(a) && cause.receivers.includes(b);
+        const carried = cluster.carried.filter((one) =>
+          (isCut(one.from, one.to) || (cause.bothWays && isCut(one.to, one.from))) &&
+          one.at > from + TOLERANCE_MS && one.at < (to ?? Infinity) - TOLERANCE_MS
+        );
+        assertEquals(carried.length, 0, `seed ${seed}: ${JSON.stringify({ cause, from, to, faults: cluster.faults })}`);
+      }
+    }
+    assertGreater(cuts, 0);
+  },
+);

@@ -91,6 +91,8 @@ export interface TimedOptions {
   readonly skews?: ReadonlyMap<number, number>;
   /** Whether each node states a digest of its state machine after each command. */
   readonly statesDigests?: boolean;
+  /** The share of messages that the network loses at random. */
+  readonly loss?: number;
 }
 
 export class TimedCluster {
@@ -99,6 +101,8 @@ export class TimedCluster {
   hostClass: typeof Host = Host;
   readonly faults: Fault[] = [];
   readonly shared: string[] = [];
+  /** The messages that the network has carried, with the time of sending. */
+  readonly carried: { readonly from: number; readonly to: number; readonly at: number }[] = [];
   readonly disks = new Map<number, readonly unknown[]>();
   readonly random: () => number;
   readonly #files = new Map<string, string[]>();
@@ -239,7 +243,10 @@ export class TimedCluster {
       one.kind === "partition" && this.now < one.to && (one.node === from || one.node === to)
     );
     const receiver = this.#running.get(to);
-    if (!isCut && receiver !== undefined) this.#later(receiver, 2, () => receiver.host?.receive(json));
+    const { loss } = this.options;
+    if (isCut || receiver === undefined || (loss !== undefined && this.random() < loss)) return;
+    this.carried.push({ from, to, at: this.now });
+    this.#later(receiver, 2, () => receiver.host?.receive(json));
   }
 
   /** The work waits while the process is paused, and is lost if it crashes. */
