@@ -202,7 +202,8 @@ function adviceOn({ findings, group, hint }: Target, file: string): Advice {
   }
   const fuzz = (why: string): Advice => ({
     test: "fuzz",
-    text: `Next: ${why} To test a fix, run your host under fuzzRaft, as docs/examples/host/fuzz.ts does (${GUIDE}).`,
+    text: `Next: ${why} To test a fix, run your host under fuzzRaft with exerciseSnapshots: true, as ` +
+      `docs/examples/host/fuzz.ts does (${GUIDE}).`,
   });
   if (hint === null) {
     return fuzz("no line of the log shows the host's mistake, so a test that feeds the log cannot either.");

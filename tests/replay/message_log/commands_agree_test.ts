@@ -82,7 +82,7 @@ landingTest("all commands agree if a process restarts in its former state, with 
 
 landingTest("all commands agree on a hint that depends on the order of concurrent steps", async () => {
   const files = filePerNode(withLostEndings(recordRun(5, MISTAKES["forgets its term"]), 5));
-  assert(await assertAgreement(files, "seed 5"));
+  assertEquals(await assertAgreement(files, "seed 5"), true);
 });
 
 for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
