@@ -4,7 +4,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { type BugId, type Suspect, suspect } from "../checks/causes/bugs.ts";
 import { suspectsOf } from "../checks/causes/diagnose_violation.ts";
-import { History, isResponse, type LoggedMessage, type NodeEvent } from "../checks/causes/history.ts";
+import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../checks/causes/history.ts";
 import { type Cause, diagnose } from "../checks/diagnosis.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import type { CheckedGroup } from "./check_log.ts";
@@ -14,18 +14,6 @@ import { isStart } from "./groups.ts";
 import { HANDLER_HINTS, isHandlerHint } from "./hints/kinds.ts";
 import { majorityOf } from "./hints/hint.ts";
 import { type Events, type LogEvent, messageOf } from "./log_event.ts";
-
-/** A message that `fuzz` saw being sent. Its times are lines of the log. */
-export interface Sending {
-  readonly sentAt: number;
-  /** The delivery in whose step it was sent, unless a timer or a command caused that step. */
-  readonly triggerAt: number | undefined;
-  /** The lines on which it arrives. */
-  readonly lines: readonly number[];
-  /** Its content as it is written, if it can be read without its request. */
-  readonly message: PeerMessage | undefined;
-  readonly reply: LoggedMessage["reply"];
-}
 
 /** The events on each side of a violation that its history has. A cause shows shortly before its effect. */
 const WINDOW = 2_000;
@@ -43,8 +31,8 @@ const BUGS_OF_HOSTS: readonly BugId[] = [
   "impossible-input",
 ];
 
-/** Gives each violation its diagnosis. `sendings` are known only to the `fuzz` that has just written the log. */
-export function withCauses(findings: Findings, sendings: readonly Sending[] = []): Findings {
+/** Gives each violation its diagnosis. Only the `fuzz` that has just written the log has `observed` its messages. */
+export function withCauses(findings: Findings, observed: readonly Transit[] = []): Findings {
   const diagnosed = new Map<ReportedViolation, ReportedViolation>();
   for (const [group, violations] of groupBy(findings.violations, ({ group }) => group)) {
     const { driven, events, voters } = group;
@@ -54,7 +42,7 @@ export function withCauses(findings: Findings, sendings: readonly Sending[] = []
       const position = positionOf(events, found.line);
       if (history === null || position < start || position >= end) {
         [start, end] = [Math.max(0, position - window), Math.min(events.length, position + window)];
-        history = historyOf(findings, group, start, end, sendings);
+        history = historyOf(findings, group, start, end, observed);
       }
       const suspects = suspectsOf(found, {
         history,
@@ -67,14 +55,6 @@ export function withCauses(findings: Findings, sendings: readonly Sending[] = []
     }
   }
   return { ...findings, violations: findings.violations.map((found) => diagnosed.get(found) ?? found) };
-}
-
-/** The history of the last events in a log of `fuzz`, or null if the log has no Raft group. */
-export function latestHistoryIn(findings: Findings, sendings: readonly Sending[]): History | null {
-  const group = findings.story.groups.at(-1);
-  if (group === undefined) return null;
-  const { length } = group.events;
-  return historyOf(findings, group, Math.max(0, length - DRIVEN_WINDOW), length, sendings);
 }
 
 /** Applies what the hints and the kind of log say about a violation. */
@@ -118,12 +98,11 @@ function historyOf(
   { driven, events, gap }: CheckedGroup,
   start: number,
   end: number,
-  sendings: readonly Sending[],
+  observed: readonly Transit[],
 ): History {
   const messages: LoggedMessage[] = [];
   const nodeEvents: NodeEvent[] = [];
-  const byLine = new Map(sendings.flatMap((one) => one.lines.map((line) => [line, one] as const)));
-  const replies = new Map(sendings.flatMap(({ reply, triggerAt }) => reply ? [[triggerAt, reply] as const] : []));
+  const byLine = groupBy(observed, ({ line }) => line);
   const late = new Set(driven?.facts.flatMap(({ kind, line }) => kind === "sentBeforeCrash" ? line + 1 : []));
   /** The time of the first event on each line. */
   const times = new Map<number | undefined, number>();
@@ -153,8 +132,9 @@ function historyOf(
     active.add(node).add(message.from);
     const request = driven === undefined && isResponse(message) ? times.get(line) : undefined;
     hasExactArrivals &&= request === undefined;
-    const { sentAt, triggerAt = request ?? times.get(driven?.requests.get(line) ?? causeLine) } = byLine.get(line) ??
-      {};
+    const [seen] = byLine.get(line) ?? [];
+    const sentAt = seen && Math.floor(seen.sentBy);
+    const triggerAt = seen?.triggerAt ?? request ?? times.get(driven?.requests.get(line) ?? causeLine);
     const reply = "reply" in happened ? happened.reply : undefined;
     if ("sent" in happened) messages.push({ message, line, at: Infinity, sentAt: at });
     else messages.push({ message, line, at, sentAt, triggerAt, reply, isFromEarlierLife: late.has(line) });
@@ -167,12 +147,17 @@ function historyOf(
   }
 
   // A lost message is read without the rest of its log, which may count terms or indexes differently.
-  const isVerbatim = sendings.length > 0 &&
-    messages.every(({ line, message }) => agrees(message, byLine.get(line)?.message));
-  const lost = sendings.flatMap(({ lines, message, sentAt, triggerAt }): readonly LoggedMessage[] =>
-    lines.length > 0 || message === undefined ? [] : [{ message, line: 0, at: Infinity, sentAt, triggerAt }]
-  );
-  const answered = (isVerbatim ? messages : []).map((one) => ({ ...one, reply: one.reply ?? replies.get(one.line) }));
+  const isVerbatim = observed.length > 0 &&
+    messages.every(({ line, message }) => byLine.get(line)?.some((one) => agrees(message, one.message)) ?? true);
+  const lost = (byLine.get(0) ?? []).map(({ message, sentBy, triggerAt }): LoggedMessage => (
+    { message, line: 0, at: Infinity, sentAt: Math.floor(sentBy), triggerAt }
+  ));
+  /** A response that leaves in a later step may have been paired by a guess. */
+  const replyOn = (line: number): LoggedMessage["reply"] => {
+    const [request, ...others] = byLine.get(line) ?? [];
+    return others.length === 0 && request?.response?.triggerAt === line ? request.response : undefined;
+  };
+  const answered = (isVerbatim ? messages : []).map((one) => ({ ...one, reply: one.reply ?? replyOn(one.line) }));
   const hasAllDeliveries = gap === null && start === 0;
   return new History(isVerbatim ? [...answered, ...lost] : messages, nodeEvents.sort((a, b) => a.at - b.at), {
     hasAllDeliveries,
@@ -189,7 +174,7 @@ function nodeEventOf(event: LogEvent, hasRun: boolean): NodeEvent["kind"] | null
   return hasRun && (isStart(event) || ("state" in happened && !happened.isInferred)) ? "crash" : null;
 }
 
-function agrees(read: PeerMessage, written: PeerMessage | undefined): boolean {
+function agrees(read: PeerMessage, written: PeerMessage): boolean {
   const numbersOf = (message: PeerMessage): string =>
     [
       message.term,
@@ -197,5 +182,5 @@ function agrees(read: PeerMessage, written: PeerMessage | undefined): boolean {
       (message.type === "RequestVote" || message.type === "RequestPreVote") && message.last.index,
       "commit" in message && message.commit,
     ].join();
-  return written === undefined || isResponse(read) || numbersOf(read) === numbersOf(written);
+  return isResponse(read) || numbersOf(read) === numbersOf(written);
 }

@@ -1,21 +1,13 @@
 // Explains the error of a node by its input. A stack shows where the node failed, but not that a message was older than
 // its state.
-import {
-  endOf,
-  type History,
-  type NodeEvent,
-  ofType,
-  type Transit,
-  until,
-} from "../../replay/checks/causes/history.ts";
+import { type History, type NodeEvent, ofType, type Transit, until } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
-import { latestHistoryIn } from "../../replay/message_log/causes.ts";
-import type { Findings } from "../../replay/message_log/findings.ts";
 import { possible } from "../../replay/message_log/hints/bugs.ts";
 import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
-import type { Cluster, Thrown } from "./cluster.ts";
+import type { Hint } from "../../replay/message_log/log_event.ts";
+import type { Thrown } from "./cluster.ts";
+import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
-import { sendingsOf } from "./sendings.ts";
 
 /** An append that ends before an entry that its receiver has applied. */
 interface LateAppend {
@@ -56,18 +48,18 @@ const CAUSES: readonly Cause<Facts>[] = [
 ];
 
 /** If the node's input does not explain its error, the first hint of the log may. */
-export function reasonForError(cluster: Cluster, { input, node }: Thrown, findings: Findings | null): Reason {
+export function reasonForError(run: ObservedRun, { input, node }: Thrown, hints: readonly Hint[]): Reason {
+  const { cluster } = run;
   const message = input === null ? null : cluster.reader.messageIn(input);
   const { index = Infinity } = message?.type === "Append"
     ? message.prev
     : message?.type === "InstallSnapshot"
     ? message.snapshot
     : {};
-  const history = findings && latestHistoryIn(findings, sendingsOf(cluster));
-  const late = history && findLateAppend(history, node, input !== null);
+  const late = findLateAppend(run, node, input !== null);
   const diagnosis = diagnose(CAUSES, { type: message?.type, index, ...cluster.machines.indexesOf(node), late });
   if (diagnosis.causes.length === 0) {
-    const hint = findings?.hints.at(0) ?? null;
+    const hint = hints.at(0) ?? null;
     return { hint, diagnosis: hint?.diagnosis ?? diagnosis };
   }
   if (late === null || diagnosis.causes[0].id !== "truncation-without-conflict") return { hint: null, diagnosis };
@@ -87,8 +79,7 @@ function findLateAppend(history: History, node: number, hasInput: boolean): Late
   let late: LateAppend | null = null;
   let reached = Infinity;
   for (const append of ofType(received, "Append", "InstallSnapshot")) {
-    const { at, message } = append;
-    const end = endOf(message).index;
+    const { at, end: { index: end }, message } = append;
     const isAccepted = history.replyTo(append)?.isPositive;
     if (!(isAccepted ?? (hasInput && append === received.at(-1)))) continue;
     const start = message.type === "Append" ? message.prev.index : 0;

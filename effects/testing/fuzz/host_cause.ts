@@ -1,5 +1,6 @@
 // Says what the failure of a host of the reducer shows about the host. The causes of other Rafts would point at the
 // reducer, which the host's author did not write.
+import { isCampaign, isFromLeader, type Transit } from "../../replay/checks/causes/history.ts";
 import { isObject } from "../../json/struct.ts";
 import { NO_DIAGNOSIS } from "../../replay/checks/diagnosis.ts";
 import type { FoundViolation } from "../../replay/checks/safety/violation.ts";
@@ -55,7 +56,7 @@ export function mistakeOfViolation(run: ObservedRun, { facts, line }: FoundViola
     node,
     isAboutVotes: facts.kind === "two-leaders" || facts.kind === "two-votes" || facts.kind === "term-forgotten",
     isAboutApplied: facts.kind === "applied-differ" || facts.kind === "apply-skipped",
-    hasRestarted: run.ids.some((id) => run.eventsOf(id, "crash").some((crash) => crash.line < line)),
+    hasRestarted: run.ids.some((id) => run.eventsOf("crash", id).some((crash) => crash.line < line)),
     hasOverwrite: run.ids.some((id) => run.lastCrashOf(id) >= 0 && hasOverwrite(run, id)),
   };
 }
@@ -66,23 +67,22 @@ function snapshotsAround(
   { index, node, skipped }: { readonly index: number; readonly node: number; readonly skipped: number },
   line: number,
 ): Pick<Mistake<"command-skipped">, "followsOwnSnapshot" | "followsSentSnapshot" | "restoresAtStart"> {
-  const applied = run.ids.flatMap((id) => run.eventsOf(id, "apply"));
+  const applied = run.ids.flatMap((id) => run.eventsOf("apply", id));
   const covers = (end: number): boolean =>
     skipped <= end && end < index && !applied.some((one) => one.index > end && one.index < index);
   return {
-    followsOwnSnapshot: run.eventsOf(node, "compaction", "restore").some((one) => one.line < line && covers(one.index)),
-    followsSentSnapshot: run.requests.some(({ arrived, kind, position, to }) =>
-      kind === "snapshot" && to === node && (arrived?.line ?? Infinity) < line && covers(position.index) &&
-      !run.eventsOf(node, "restore").some((one) => one.index === position.index && one.line < line)
+    followsOwnSnapshot: run.eventsOf(["compaction", "restore"], node).some((one) =>
+      one.line < line && covers(one.index)
+    ),
+    followsSentSnapshot: run.requests.some(({ at, position, to, type }) =>
+      type === "InstallSnapshot" && to === node && at < line && covers(position.index) &&
+      !run.eventsOf("restore", node).some((one) => one.index === position.index && one.line < line)
     ),
     // A snapshot that is restored before any message arrives comes from the store.
     restoresAtStart: run.ids.some((id) =>
-      run.eventsOf(id, "crash", "restore").some(({ kind, order }, i, events) =>
-        kind === "restore" && events[i - 1]?.kind === "crash" &&
-        !run.requests.some(({ arrived, kind, to }) =>
-          kind === "snapshot" && to === id && arrived !== null && arrived.order > events[i - 1].order &&
-          arrived.order < order
-        )
+      run.eventsOf(["crash", "restore"], id).some((event, i, events) =>
+        event.kind === "restore" && events[i - 1]?.kind === "crash" &&
+        !run.receivedBy(id, { after: events[i - 1].at, by: event.at }).some(isSnapshot)
       )
     ),
   };
@@ -93,18 +93,23 @@ export function mistakeOfError(run: ObservedRun, node: number, error: unknown, t
   const types = typesIn(error, MAX_ERROR_DEPTH);
   const type = ERROR_TYPES.find((name) => types.includes(name)) ?? ERROR_TYPES.find((name) => text.includes(name));
   if (type === undefined) return null;
-  const crash = run.lastCrashOf(node);
-  const arrivals = run.requests.filter(({ arrived, to }) => to === node && (arrived?.order ?? -1) > crash);
+  const arrivals = run.receivedBy(node, run.lifeUntil(node, Infinity)).filter((one) =>
+    isCampaign(one) || isFromLeader(one)
+  );
   return {
     kind: "error-thrown",
     node,
     type,
     lacksApplied: null,
-    isAtStart: crash >= 0 && arrivals.length === 0,
+    isAtStart: run.lastCrashOf(node) >= 0 && arrivals.length === 0,
     mayHaveRestarted: run.cluster.crashed.size > 0,
     mayHaveOverwritten: hasOverwrite(run, node),
-    mayHaveSnapshot: arrivals.some(({ kind }) => kind === "snapshot"),
+    mayHaveSnapshot: arrivals.some(isSnapshot),
   };
+}
+
+function isSnapshot({ type }: Transit): boolean {
+  return type === "InstallSnapshot";
 }
 
 function typesIn(value: unknown, depth: number): readonly unknown[] {
@@ -115,10 +120,7 @@ function typesIn(value: unknown, depth: number): readonly unknown[] {
 
 /** Null if the stall is none that a host can cause. */
 export function mistakeOfStall(run: ObservedRun, facts: HintFacts): Mistake | null {
-  const hasRestored = (node: number): boolean =>
-    run.requests.some(({ arrived, kind, to }) =>
-      kind === "snapshot" && to === node && (arrived?.order ?? -1) > run.lastCrashOf(node)
-    );
+  const hasRestored = (node: number): boolean => run.receivedBy(node, run.lifeUntil(node, Infinity)).some(isSnapshot);
   switch (facts.kind) {
     case "votes-without-leader": {
       const { hasHadLeader = false, hasSpareVote, node, staysCandidate = false } = facts;

@@ -1,134 +1,85 @@
-// Reads the history of a failed run as Raft messages, each response with its request, for the search for its cause.
+// Reads the transcript of a failed run into its history. Unlike the log, the transcript has the lost messages, the
+// simulated times and the writes to the store. Its indexes are as the nodes write them, so they may count from 0.
 import * as O from "fp-ts/lib/Option.js";
-import type { EntryId } from "../../../core/entry.ts";
 import type { AppendResponse, PeerMessage } from "../../../core/message.ts";
+import {
+  highest,
+  History,
+  isCampaign,
+  isFromLeader,
+  isReplication,
+  isResponse,
+  type LoggedMessage,
+  type NodeEvent,
+  summaryOf,
+  type Transit,
+} from "../../replay/checks/causes/history.ts";
 import { entryOf } from "../../replay/common/entry_of.ts";
 import { COMMAND } from "../../replay/message_log/driven/driven_run.ts";
 import { majorityOf } from "../../replay/message_log/hints/hint.ts";
 import type { RpcResponse } from "../../replay/message_log/logged_rpc.ts";
 import type { Cluster } from "./cluster.ts";
 import { readable } from "./readable.ts";
-import type { Envelope, NodeEvent } from "./transcript.ts";
+import type { Envelope } from "./transcript.ts";
 
-export interface Moment {
-  /** The position among all events of the run. */
-  readonly order: number;
-  readonly at: number;
-  readonly line: number;
-}
-
-type RequestKind = "vote" | "preVote" | "append" | "heartbeat" | "snapshot";
-
-interface Transmission {
-  readonly from: number;
-  readonly to: number;
-  /** 0 if it has none. */
-  readonly term: number;
-  readonly sent: Moment;
-  /** Its first delivery, or null if it was lost. */
-  arrived: Moment | null;
-  /** The delivery of its last copy. */
-  lastArrived?: Moment;
-  /** Whether an equal message was sent before. */
-  readonly isRepeat: boolean;
-}
-
-/** Its indexes are as the nodes write them, so they may count from 0. */
-export interface Request extends Transmission {
-  readonly kind: RequestKind;
-  /** The candidate's last entry, the entry before an append, or the last entry of a snapshot. */
-  readonly position: EntryId;
-  readonly entries: readonly EntryId[];
-  /** Null if it has no field for the commit index. */
-  readonly commit: number | null;
-  /** The highest number of a command in it, or 0. */
-  readonly command: number;
-  response: Response | null;
-}
-
-export interface Response extends Transmission {
-  readonly request: Request | null;
-  readonly isPositive: boolean;
-  /** The index that it acknowledges, in a format whose leaders rely on that. */
-  readonly index: number | null;
-  /** Whether it says where the leader should retry, and that index if the format defines it. */
-  readonly hasHint: boolean;
-  readonly hint: number | null;
-  /** Whether it answers one of the reducer's requests that was addressed to another node. */
-  readonly answersStray: boolean;
-}
-
-export type MachineEvent = NodeEvent & Moment;
+type MessageType = PeerMessage["type"];
 
 /** What one envelope holds. */
 type Content = { readonly messages: readonly PeerMessage[] } | { readonly response: RpcResponse } | "unknown";
 
-const KINDS: Partial<Record<PeerMessage["type"], RequestKind>> = {
-  RequestVote: "vote",
-  RequestPreVote: "preVote",
-  Append: "append",
-  Heartbeat: "heartbeat",
-  InstallSnapshot: "snapshot",
+/** The requests that each kind of response may answer. Some formats do not tell votes from pre-votes. */
+const ANSWERS: Partial<Record<MessageType | NonNullable<RpcResponse["answers"]>, readonly MessageType[]>> = {
+  RequestVoteResponse: ["RequestVote"],
+  RequestPreVoteResponse: ["RequestPreVote"],
+  AppendResponse: ["Append", "InstallSnapshot"],
+  HeartbeatResponse: ["Heartbeat"],
+  vote: ["RequestVote", "RequestPreVote"],
+  preVote: ["RequestPreVote"],
+  append: ["Append", "Heartbeat", "InstallSnapshot"],
 };
 
-/** The requests that each kind of response may answer. Some formats do not tell votes from pre-votes. */
-const ANSWERS: Partial<Record<PeerMessage["type"] | NonNullable<RpcResponse["answers"]>, readonly RequestKind[]>> = {
-  RequestVoteResponse: ["vote"],
-  RequestPreVoteResponse: ["preVote"],
-  AppendResponse: ["append", "snapshot"],
-  HeartbeatResponse: ["heartbeat"],
-  vote: ["vote", "preVote"],
-  preVote: ["preVote"],
-  append: ["append", "heartbeat", "snapshot"],
-};
+const REQUEST_TYPES: readonly MessageType[] = Object.values(ANSWERS).flat();
 
 /** A response that leaves in a later step answers one of the latest requests on its link. */
 const MAX_OPEN_REQUESTS = 16;
 const CONFLICT_FIELD = /conflict|hint|xlen|xindex|xterm|next|first|last/i;
 /** The formats of etcd and TinyKV omit a commit index of 0. */
 const SHOWS_COMMIT = /commit|msg_?type|"type":(?:\d|"Msg)/i;
-const NO_ENTRY: EntryId = { index: 0, term: 0 };
 
-export class ObservedRun {
-  /** In the order of sending. */
-  readonly requests: Request[] = [];
-  readonly responses: Response[] = [];
-  /** The messages that may belong to Raft, but were not understood. */
-  readonly unknown: Moment[] = [];
-  /** The reducer's messages that were sent to another node than their receiver. */
-  readonly strays: { readonly message: PeerMessage; readonly sentTo: number }[] = [];
+export class ObservedRun extends History {
+  /** In the order of sending, and without the network's duplicates. */
+  readonly requests: readonly Transit[];
+  readonly responses: readonly Transit[];
+  /** The simulated times of the messages that may belong to Raft, but were not understood. */
+  readonly unknown: readonly number[];
+  /** The reducer's messages that were sent to another node than their receiver, and the responses to them. */
+  readonly strays: readonly { readonly message: PeerMessage; readonly sentTo: number }[];
+  readonly strayAnswers: readonly LoggedMessage[];
   readonly ids: readonly number[];
   readonly majority: number;
-  readonly #events: MachineEvent[] = [];
-  readonly #byEnvelope = new Map<Envelope, readonly (Request | Response)[]>();
-  /** By link, the requests that have arrived and have no response yet. */
-  readonly #open = new Map<string, Request[]>();
-  /** Most messages repeat an earlier one. */
-  readonly #contents = new Map<string, Content>();
-  readonly #strayEnvelopes = new Set<Envelope>();
-  readonly #bodies = new Set<string>();
 
   constructor(readonly cluster: Cluster) {
+    const { events, messages, strayAnswers, strays, unknown } = new TranscriptReader(cluster);
+    const isComplete = unknown.length === 0;
+    super(messages, events, {
+      hasAllDeliveries: isComplete,
+      hasAllSends: isComplete,
+      hasAllCrashes: true,
+      hasExactArrivals: true,
+    });
+    const sent = this.all.filter(({ isDuplicate }) => !isDuplicate).sort((a, b) => a.sentBy - b.sentBy);
+    this.requests = sent.filter((one) => isCampaign(one) || isFromLeader(one));
+    this.responses = sent.filter(({ type }) => type in ANSWERS);
+    this.unknown = unknown;
+    this.strays = strays;
+    this.strayAnswers = strayAnswers;
     this.ids = cluster.ids;
     this.majority = majorityOf(cluster.ids.length);
-    cluster.machines.transcript.history.forEach((event, order) => {
-      const moment = { order, at: event.at, line: event.line };
-      if (!("envelope" in event)) this.#events.push({ ...event, order });
-      else if (event.kind === "delivery") this.#deliver(event.envelope, moment);
-      else if (event.envelope.from !== event.envelope.to) {
-        this.#byEnvelope.set(event.envelope, this.#read(event.envelope, moment));
-      }
-    });
   }
 
-  /** The node's events of these kinds, in order. */
-  eventsOf(node: number, ...kinds: readonly NodeEvent["kind"][]): readonly MachineEvent[] {
-    return this.#events.filter((event) => event.node === node && kinds.includes(event.kind));
-  }
-
-  /** The position of the node's last crash, or -1. */
+  /** The time of the node's last crash, or minus infinity. */
   lastCrashOf(node: number): number {
-    return this.eventsOf(node, "crash").at(-1)?.order ?? -1;
+    return this.lifeUntil(node, Infinity).after;
   }
 
   /** The highest index that the node's state machine has reached since its last start, or 0. */
@@ -140,38 +91,74 @@ export class ObservedRun {
   snapshotOf(node: number): number {
     return this.cluster.machines.indexesOf(node).snapshot;
   }
+}
 
-  #deliver(envelope: Envelope, moment: Moment): void {
-    for (const message of this.#byEnvelope.get(envelope) ?? []) {
-      message.lastArrived = moment;
-      if (message.arrived !== null) continue;
-      message.arrived = moment;
-      if (!("kind" in message)) continue;
-      const open = entryOf(this.#open, `${message.from} ${message.to}`, () => []);
-      if (open.push(message) > MAX_OPEN_REQUESTS) open.shift();
+/** A message that has been sent, before any copy of it has arrived. */
+type Sending = Omit<LoggedMessage, "at" | "line">;
+
+class TranscriptReader {
+  /** In the order of arrival, and the lost ones last. */
+  readonly messages: LoggedMessage[] = [];
+  readonly events: NodeEvent[] = [];
+  readonly unknown: number[] = [];
+  readonly strays: { readonly message: PeerMessage; readonly sentTo: number }[] = [];
+  readonly strayAnswers: LoggedMessage[] = [];
+  readonly #sendings = new Map<Envelope, readonly Sending[]>();
+  readonly #arrived = new Set<Envelope>();
+  readonly #byLine = new Map<number | undefined, readonly LoggedMessage[]>();
+  /** By link, the latest requests that have arrived. */
+  readonly #latest = new Map<string, LoggedMessage[]>();
+  readonly #answered = new Set<LoggedMessage | null>();
+  /** Most messages repeat an earlier one. */
+  readonly #contents = new Map<string, Content>();
+  readonly #strayEnvelopes = new Set<Envelope>();
+  readonly #bodies = new Set<string>();
+
+  constructor(readonly cluster: Cluster) {
+    const { history } = cluster.machines.transcript;
+    history.forEach((event, order) => {
+      const { at: ms, kind, line } = event;
+      // A send or a write has no line, so it gets a time between those of two lines.
+      const at = kind === "send" || kind === "write" ? line + (order + 1) / (history.length + 1) : line;
+      if (!("envelope" in event)) this.events.push({ ...event, at, ms });
+      else if (kind === "send") this.#send(event.envelope, at, ms);
+      else this.#byLine.set(line, this.#add(event.envelope, { line, at, arrivedMs: ms }));
+    });
+    for (const envelope of this.#sendings.keys()) {
+      if (!this.#arrived.has(envelope)) this.#add(envelope, { line: 0, at: Infinity });
     }
   }
 
-  #read(envelope: Envelope, sent: Moment): readonly (Request | Response)[] {
-    const { body, cause, from, to } = envelope;
+  #add(envelope: Envelope, arrival: Pick<LoggedMessage, "arrivedMs" | "at" | "line">): readonly LoggedMessage[] {
+    const { cause, from, to } = envelope;
+    const isDuplicate = this.#arrived.has(envelope);
+    this.#arrived.add(envelope);
+    const copies = (this.#sendings.get(envelope) ?? []).map((one) => ({ ...one, ...arrival, isDuplicate }));
+    this.messages.push(...copies);
+    const latest = entryOf(this.#latest, `${from} ${to}`, () => []);
+    if (!isDuplicate) latest.push(...copies.filter(({ message }) => REQUEST_TYPES.includes(message.type)));
+    latest.splice(0, latest.length - MAX_OPEN_REQUESTS);
+    // A batch may also have a request for this node, which a duplicate makes it answer twice.
+    if (cause !== null && this.#strayEnvelopes.has(cause.envelope) && this.#byLine.get(cause.line)?.length === 0) {
+      this.strayAnswers.push(...copies.filter(({ message, request }) => isResponse(message) && request === null));
+    }
+    return copies;
+  }
+
+  #send(envelope: Envelope, sentAt: number, sentMs: number): void {
+    const { body, cause, from, step, to } = envelope;
+    if (from === to) return;
     const content = entryOf(this.#contents, `${from} ${to} ${cause === null} ${body}`, () => this.#parse(envelope));
-    const header = { from, to, sent, arrived: null, isRepeat: this.#bodies.has(`${from} ${to} ${body}`) };
+    const isRepeat = this.#bodies.has(`${from} ${to} ${body}`);
     this.#bodies.add(`${from} ${to} ${body}`);
-    if (content === "unknown") {
-      this.unknown.push(sent);
-      return [];
-    }
-    if ("messages" in content) {
-      return content.messages.flatMap((one) => this.#addMessage(one, envelope, { ...header, term: one.term }) ?? []);
-    }
-    const { answers, index, term, verdict } = content.response;
-    // A field such as `success` may also hold a vote.
-    const request = this.#takeRequest(envelope, (answers && ANSWERS[answers]) ?? [], null) ??
-      this.#takeRequest(envelope, Object.values(KINDS), null);
-    const isPositive = verdict ?? term <= (request?.term ?? 0);
-    const namesConflict = !isPositive && (index !== null || CONFLICT_FIELD.test(body));
-    const verdictFields = { isPositive, index: null, hasHint: namesConflict, hint: null, answersStray: false };
-    return [this.#addResponse({ ...header, term, request, ...verdictFields })];
+    if (content === "unknown") return void this.unknown.push(sentMs);
+    const sendings = "messages" in content
+      ? content.messages.flatMap((message) => this.#readMessage(message, envelope) ?? [])
+      : [this.#readResponse(content.response, envelope)];
+    this.#sendings.set(
+      envelope,
+      sendings.map((one) => ({ ...one, sentAt, sentMs, triggerAt: (cause ?? step)?.line, isRepeat })),
+    );
   }
 
   #parse(envelope: Envelope): Content {
@@ -191,108 +178,74 @@ export class ObservedRun {
     return reader.hidesVerdict(line) ? "unknown" : { response };
   }
 
-  #addMessage(message: PeerMessage, envelope: Envelope, header: Transmission): Request | Response | null {
-    const { body, cause, to } = envelope;
+  #readMessage(message: PeerMessage, envelope: Envelope): Sending | null {
+    const { body, to } = envelope;
     if (this.cluster.machines.transcript.isOwn && message.to !== to) {
       this.strays.push({ message, sentTo: to });
       this.#strayEnvelopes.add(envelope);
       return null;
     }
-    const kind = KINDS[message.type];
-    if (kind !== undefined) {
-      const request: Request = {
-        ...header,
-        kind,
-        position: positionOf(message),
-        entries: message.type === "Append" ? message.entries : [],
-        commit: "commit" in message && (message.commit > 0 || SHOWS_COMMIT.test(body)) ? message.commit : null,
-        command: highest([...readable(body).matchAll(/cmd(\d+)/g)].map(([, number]) => Number(number))),
-        response: null,
-      };
-      this.requests.push(request);
-      return request;
+    const types = ANSWERS[message.type];
+    if (types === undefined) {
+      const command = highest([...readable(body).matchAll(/cmd(\d+)/g)].map(([, number]) => Number(number)));
+      return { message, command, showsCommit: "commit" in message && (message.commit > 0 || SHOWS_COMMIT.test(body)) };
     }
-    const kinds = ANSWERS[message.type];
-    if (kinds === undefined) return null;
-    const hint = message.type === "AppendResponse" ? O.toNullable(message.hint) : null;
-    const index = message.type === "AppendResponse" && hint === null ? message.index : null;
-    const request = this.#takeRequest(envelope, kinds, index);
-    // A batch may also have a request for this node, which a duplicate makes it answer twice.
-    const followsStray = cause !== null && this.#strayEnvelopes.has(cause.envelope) &&
-      this.#byEnvelope.get(cause.envelope)?.length === 0;
-    return this.#addResponse({
-      ...header,
-      request,
-      answersStray: followsStray && request === null,
-      isPositive: "granted" in message ? message.granted : hint === null,
-      index,
-      hasHint: message.type === "AppendResponse" && hasHint(message, request),
-      hint: hint?.index ?? null,
-    });
+    const isAck = message.type === "AppendResponse";
+    const request = this.#takeRequest(envelope, types, isAck && O.isNone(message.hint) ? message.index : null);
+    return { message, request, hasHint: isAck && hasHint(message, request) };
   }
 
-  #addResponse(response: Response): Response {
-    if (response.request !== null) response.request.response ??= response;
-    this.responses.push(response);
-    return response;
+  /** A response with the paper's fields takes its type and its index from its request. */
+  #readResponse({ answers, index, term, verdict }: RpcResponse, envelope: Envelope): Sending {
+    const { body, from, to } = envelope;
+    // A field such as `success` may also hold a vote.
+    const request = this.#takeRequest(envelope, (answers && ANSWERS[answers]) ?? [], null) ??
+      this.#takeRequest(envelope, REQUEST_TYPES, null);
+    const asked = request && summaryOf(request.message);
+    const granted = verdict ?? term <= (asked?.term ?? 0);
+    const type = asked?.type ?? (answers && ANSWERS[answers]?.[0]);
+    const header = { from, to, term };
+    const message: PeerMessage = type === "RequestVote" || type === "RequestPreVote"
+      ? { ...header, type: `${type}Response`, granted }
+      : {
+        ...header,
+        type: "AppendResponse",
+        index: asked?.end.index ?? 0,
+        hint: granted ? O.none : O.some({ index: 0, term: 0 }),
+      };
+    return { message, request, hasHint: !granted && (index !== null || CONFLICT_FIELD.test(body)) };
   }
 
   /** The request in whose step the response was sent, or else the oldest unanswered one of the latest term. */
-  #takeRequest({ cause, from, to }: Envelope, kinds: readonly RequestKind[], index: number | null): Request | null {
-    const fits = (one: Request | Response): one is Request => "kind" in one && kinds.includes(one.kind);
-    const causes = cause === null ? [] : (this.#byEnvelope.get(cause.envelope) ?? []).filter(fits);
-    const open = (this.#open.get(`${to} ${from}`) ?? []).filter(fits).filter(({ response }) => response === null);
-    const latestTerm = open.at(-1)?.term;
+  #takeRequest(
+    { cause, from, to }: Envelope,
+    types: readonly MessageType[],
+    index: number | null,
+  ): LoggedMessage | null {
+    const fits = ({ message }: LoggedMessage): boolean => types.includes(message.type);
+    const isOpen = (one: LoggedMessage): boolean => !this.#answered.has(one);
+    const causes = (this.#byLine.get(cause?.line) ?? []).filter(fits);
+    const open = (this.#latest.get(`${to} ${from}`) ?? []).filter(fits).filter(isOpen);
+    const latestTerm = open.at(-1)?.message.term;
     // The reducer's acknowledgements wait for a write, so they leave in any step, but name their index.
-    const named = [...causes, ...open].find((one) => isReplication(one) && endOf(one).index === index);
-    return named ?? causes.find(({ response }) => response === null) ?? causes.at(0) ??
-      open.find(({ term }) => term === latestTerm) ?? null;
+    const named = [...causes, ...open].find(({ message }) =>
+      isReplication(message) && summaryOf(message).end.index === index
+    );
+    const request = named ?? causes.find(isOpen) ?? causes.at(0) ??
+      open.find(({ message }) => message.term === latestTerm) ?? null;
+    this.#answered.add(request);
+    return request;
   }
 }
 
 /** Some implementations put their hint in the index of a rejection, and others only repeat that of the append. */
-function hasHint({ hint, index }: AppendResponse, request: Request | null): boolean {
+function hasHint({ hint, index }: AppendResponse, request: LoggedMessage | null): boolean {
   if (O.isNone(hint)) return false;
-  const echoes = request === null ? [0] : [0, request.position.index, endOf(request).index];
-  return hint.value.index > 0 || hint.value.term > 0 || !echoes.includes(index);
-}
-
-function positionOf(message: PeerMessage): EntryId {
-  if (message.type === "RequestVote" || message.type === "RequestPreVote") return message.last;
-  if (message.type === "Append") return message.prev;
-  return message.type === "InstallSnapshot" ? { index: message.snapshot.index, term: message.snapshot.term } : NO_ENTRY;
-}
-
-export function isFromLeader({ kind }: Request): boolean {
-  return kind !== "vote" && kind !== "preVote";
-}
-
-export function isCampaign(request: Request): boolean {
-  return !isFromLeader(request);
-}
-
-/** Whether the request can change the follower's log. */
-export function isReplication({ kind }: Request): boolean {
-  return kind === "append" || kind === "snapshot";
-}
-
-/** The last entry that an append or a snapshot covers. */
-export function endOf({ entries, position }: Request): EntryId {
-  return { index: position.index + entries.length, term: entries.at(-1)?.term ?? position.term };
-}
-
-/** The index up to which the response confirms the leader's log, or 0. */
-export function acknowledgedBy({ index, isPositive, request }: Response): number {
-  if (index !== null) return index;
-  return isPositive && request !== null && isReplication(request) ? endOf(request).index : 0;
+  const asked = request && summaryOf(request.message);
+  return hint.value.index > 0 || hint.value.term > 0 || ![0, asked?.position.index, asked?.end.index].includes(index);
 }
 
 /** The line that delivers the message, or 0. */
-export function lineOf(message: Transmission | null | undefined): number {
-  return message?.arrived?.line ?? 0;
-}
-
-/** The highest number, or 0. Unlike `Math.max`, it takes a list of any length. */
-export function highest(numbers: readonly number[]): number {
-  return numbers.reduce((a, b) => Math.max(a, b), 0);
+export function lineOf(message: LoggedMessage | null | undefined): number {
+  return message?.line ?? 0;
 }

@@ -1,4 +1,5 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
+import { isFromLeader } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";
 import { HANDLER_HINTS, hintOf } from "../../replay/message_log/hints/kinds.ts";
@@ -6,7 +7,7 @@ import type { Hint } from "../../replay/message_log/log_event.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
 import { mistakeOfStall, reasonForHost } from "./host_cause.ts";
-import { isFromLeader, ObservedRun } from "./observed_run.ts";
+import { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
 import type { Churn, Stall } from "./run.ts";
 import { findElectionStall } from "./stall/elections.ts";
@@ -79,7 +80,7 @@ export function reasonForChurn(cluster: Cluster, { elapsedMs }: Churn, hints: re
 
 function reasonIn({ run, startMs }: HealthyPeriod, hints: readonly Hint[], find: () => FoundHint | null): Reason {
   // Every kind of stall argues from a missing message, which may be one of those that were not understood.
-  const found = isSilent(run) || run.unknown.some(({ at }) => at >= startMs) ? null : find();
+  const found = isSilent(run) || run.unknown.some((ms) => ms >= startMs) ? null : find();
   const hint = found && hintOf(found, { isSimulated: true, isDriven: true, hasAllSends: true }, { nameOf: String });
   if (run.cluster.machines.transcript.isOwn) return reasonForHost(run, found && mistakeOfStall(run, found.facts), hint);
   const diagnosis = hint?.diagnosis ?? diagnose(ADAPTER_CAUSES, run);

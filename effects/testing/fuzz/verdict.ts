@@ -20,7 +20,6 @@ import { ObservedRun } from "./observed_run.ts";
 import { readable } from "./readable.ts";
 import type { Reason } from "./reason.ts";
 import type { Churn, Run, Stall } from "./run.ts";
-import { sendingsOf } from "./sendings.ts";
 import { describeChurn, describeStall, reasonForChurn, reasonForStall } from "./stall_cause.ts";
 
 export interface Verdict {
@@ -96,7 +95,7 @@ export function verdictOn(run: Run, trustsResponses: boolean): Verdict {
 
 function explainViolation(cluster: Cluster, findings: Findings): Explanation {
   if (cluster.machines.transcript.isOwn) return explainViolationOfHost(cluster, findings);
-  const { hints, violations } = withCauses(findings, sendingsOf(cluster));
+  const { hints, violations } = withCauses(findings, new ObservedRun(cluster).all);
   // The causes of the violation take those of a hint into account, and a report has one list of them.
   const shown = { ...findings, violations, hints: hints.map((hint) => ({ ...hint, cause: "" })) };
   return {
@@ -119,13 +118,13 @@ function explainViolationOfHost(cluster: Cluster, findings: Findings): Explanati
 }
 
 function explainError(cluster: Cluster, thrown: Thrown, findings: Findings | null): Explanation {
+  const run = new ObservedRun(cluster);
   // A host may fail before its first message shows that it runs the reducer.
   if (cluster.machines.transcript.isOwn || cluster.network.sent === 0) {
-    const run = new ObservedRun(cluster);
     const suspected = mistakeOfError(run, thrown.node, thrown.error, textOf(thrown.error));
     return explanationOf(describeError(cluster), reasonForHost(run, suspected), findings, cluster);
   }
-  return explanationOf(describeError(cluster), reasonForError(cluster, thrown, findings), findings, cluster);
+  return explanationOf(describeError(cluster), reasonForError(run, thrown, findings?.hints ?? []), findings, cluster);
 }
 
 function explainChurn(cluster: Cluster, churn: Churn, findings: Findings | null): Explanation {

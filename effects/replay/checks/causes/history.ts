@@ -1,5 +1,6 @@
-// The facts on which the causes of a violation are judged: when each message was sent, and what else happened to the
-// nodes. A log has the order of arrival, but a bug shows in the order of sending.
+// The record of a run, from which the causes of its failures are judged: what was sent, received and answered, and what
+// else happened to the nodes. A log has the order of arrival, but a bug shows in the order of sending. `fuzz` also knows
+// the lost messages and the simulated times, so those facts are optional.
 //
 // A time is a position in the log. A message that is sent at time N is sent after event N, and before event N + 1.
 import * as O from "fp-ts/lib/Option.js";
@@ -8,7 +9,7 @@ import type { Append, InstallSnapshot, PeerMessage } from "../../../../core/mess
 import { groupBy } from "../../../runtime/group_by.ts";
 import { isNewer } from "../safety/leader_logs.ts";
 
-/** A message as its log gives it. */
+/** A message as its log gives it, once for each copy that arrives. */
 export interface LoggedMessage<Message = PeerMessage> {
   readonly message: Message;
   /** 0 if the message was lost, and has no line. */
@@ -23,24 +24,57 @@ export interface LoggedMessage<Message = PeerMessage> {
   readonly reply?: { readonly term: number; readonly isPositive: boolean } | undefined;
   /** Whether its sender has crashed since sending it. */
   readonly isFromEarlierLife?: boolean | undefined;
+  /** For a response, the request that it is known to answer, or null if it answers none. */
+  readonly request?: LoggedMessage | null;
+  /** The simulated times of its sending and its arrival. */
+  readonly sentMs?: number;
+  readonly arrivedMs?: number;
+  /** Whether the network has delivered it before, and whether its sender has sent an equal message before. */
+  readonly isDuplicate?: boolean;
+  readonly isRepeat?: boolean;
+  /** Whether it has a field for the commit index. */
+  readonly showsCommit?: boolean;
+  /** Whether it is a rejection that says where the leader should retry. */
+  readonly hasHint?: boolean;
+  /** The highest number of a command of `fuzz` in it. */
+  readonly command?: number;
 }
 
 /** A message, with the earliest and the latest time at which it can have been sent. */
-export interface Transit<Message = PeerMessage> extends LoggedMessage<Message> {
+export interface Transit<Message = PeerMessage> extends LoggedMessage<Message>, Summary {
   readonly sentAfter: number;
   readonly sentBy: number;
   /** The delivery in whose step it was sent. For a response, this may be inferred from its fields. */
   readonly trigger: Transit | undefined;
+  readonly request: Transit | null;
+  /** For a request, its first response, even if that is lost. */
+  response: Transit | null;
+  /** NaN if the time is unknown, so that no comparison holds. */
+  readonly sentMs: number;
+  readonly arrivedMs: number;
+}
+
+/** The fields that messages of several types have in common. */
+interface Summary extends Pick<PeerMessage, "from" | "term" | "to" | "type"> {
+  /** The candidate's last entry, the entry before an append, or the last entry of a snapshot. */
+  readonly position: EntryId;
+  readonly entries: readonly EntryId[];
+  /** The last entry that an append or a snapshot covers. The entries' own indexes may be wrong, so they are counted. */
+  readonly end: EntryId;
+  /** False for a refusal or a rejection. */
+  readonly isPositive: boolean;
 }
 
 export interface NodeEvent {
-  readonly kind: "crash" | "compaction" | "restore" | "apply";
+  readonly kind: "crash" | "compaction" | "restore" | "apply" | "write";
   readonly node: NodeId;
   readonly line: number;
   readonly at: number;
   readonly index: number;
   /** Whether the line of a crash is that of the start after it. */
   readonly isRestart?: boolean;
+  /** The simulated time. */
+  readonly ms?: number;
 }
 
 /** The times later than `after`, up to `by`. */
@@ -69,22 +103,34 @@ export class History {
   readonly #sent: ReadonlyMap<NodeId, readonly Transit[]>;
   readonly #received: ReadonlyMap<NodeId, readonly Transit[]>;
   readonly #events: ReadonlyMap<NodeId, readonly NodeEvent[]>;
-  readonly #answers = new Map<Transit, Transit>();
 
   /** Both lists are in the order of their times, and lost messages come last. */
   constructor(messages: readonly LoggedMessage[], events: readonly NodeEvent[], readonly knows: Knowledge) {
     this.#events = groupBy(events, ({ node }) => node);
     const deliveries = new Map<number, Transit>();
+    const transits = new Map<LoggedMessage | null, Transit>();
     const requests = new Map<string, { readonly first: Transit; readonly last: Transit }>();
     this.all = messages.map((logged) => {
       const key = exchangeOf(logged.message);
       const known = key === null ? undefined : requests.get(key);
       const delivery = deliveries.get(logged.triggerAt ?? NaN);
       const named = delivery?.message.to === logged.message.from ? delivery : undefined;
-      const transit = this.#place(logged, named, isResponse(logged.message) ? known : undefined);
-      if (isResponse(logged.message)) {
-        if (transit.trigger !== undefined) this.#answers.set(transit.trigger, transit);
-      } else if (key !== null && logged.at < Infinity) {
+      const { message, request: answered, sentMs = NaN, arrivedMs = NaN } = logged;
+      const place = this.#place(logged, named, isResponse(message) ? known : undefined);
+      const request = (answered === undefined ? place.trigger : transits.get(answered)) ?? null;
+      const transit: Transit = {
+        ...logged,
+        ...summaryOf(message),
+        ...place,
+        sentMs,
+        arrivedMs,
+        request: isResponse(message) ? request : null,
+        response: null,
+      };
+      transits.set(logged, transit);
+      if (transit.request !== null) {
+        transit.request.response ??= transit;
+      } else if (!isResponse(message) && key !== null && logged.at < Infinity) {
         requests.set(key, { first: known?.first ?? transit, last: transit });
       }
       deliveries.set(logged.at, transit);
@@ -100,17 +146,17 @@ export class History {
     logged: LoggedMessage,
     named: Transit | undefined,
     requests: { readonly first: Transit; readonly last: Transit } | undefined,
-  ): Transit {
+  ): Pick<Transit, "sentAfter" | "sentBy" | "trigger"> {
     const { at, isFromEarlierLife, message, sentAt = named?.at } = logged;
     const trigger = named ?? (at < Infinity ? requests?.last : undefined);
-    if (sentAt !== undefined) return { ...logged, trigger, sentAfter: sentAt, sentBy: sentAt };
+    if (sentAt !== undefined) return { trigger, sentAfter: sentAt, sentBy: sentAt };
     // A response is decided when its request is handled, even if it leaves later.
     const [sentAfter, sentBy] = [requests?.first.at ?? -Infinity, requests?.last.at ?? at - 1];
     const crash = this.knows.hasAllCrashes ? this.latest("crash", message.from, until(at)) : undefined;
-    if (crash === undefined) return { ...logged, trigger, sentAfter, sentBy };
+    if (crash === undefined) return { trigger, sentAfter, sentBy };
     return isFromEarlierLife
-      ? { ...logged, trigger, sentAfter, sentBy: Math.min(sentBy, crash.at - 1) }
-      : { ...logged, trigger, sentAfter: Math.min(sentBy, Math.max(sentAfter, crash.at)), sentBy };
+      ? { trigger, sentAfter, sentBy: Math.min(sentBy, crash.at - 1) }
+      : { trigger, sentAfter: Math.min(sentBy, Math.max(sentAfter, crash.at)), sentBy };
   }
 
   /** What the node has sent, in the order of sending as far as that is known. */
@@ -127,8 +173,13 @@ export class History {
     return (from === undefined ? this.all : this.sentBy(from)).find((one) => one.line === line);
   }
 
-  eventsOf(kind: NodeEvent["kind"], node: NodeId, span: Span = until(Infinity)): readonly NodeEvent[] {
-    return (this.#events.get(node) ?? []).filter((one) => one.kind === kind && isWithin(span, one.at));
+  eventsOf(
+    kind: NodeEvent["kind"] | readonly NodeEvent["kind"][],
+    node: NodeId,
+    span: Span = until(Infinity),
+  ): readonly NodeEvent[] {
+    const kinds = [kind].flat();
+    return (this.#events.get(node) ?? []).filter((one) => kinds.includes(one.kind) && isWithin(span, one.at));
   }
 
   latest(kind: NodeEvent["kind"], node: NodeId, span: Span): NodeEvent | undefined {
@@ -147,9 +198,7 @@ export class History {
 
   /** The handler's answer to a request, if the history has it. */
   replyTo(request: Transit | undefined): LoggedMessage["reply"] {
-    if (request === undefined || request.reply !== undefined) return request?.reply;
-    const response = this.#answers.get(request)?.message;
-    return response && { term: response.term, isPositive: !isRefusal(response) };
+    return request?.reply ?? request?.response ?? undefined;
   }
 
   /** The first message that the node sent as the leader of `term`. */
@@ -207,11 +256,29 @@ export function endOf(request: Append | InstallSnapshot): EntryId {
   return request.type === "Append" ? request.entries.at(-1) ?? request.prev : request.snapshot;
 }
 
-export function isFromLeader({ type }: PeerMessage): boolean {
+export function isFromLeader({ type }: Pick<PeerMessage, "type">): boolean {
   return type === "Append" || type === "Heartbeat" || type === "InstallSnapshot";
 }
 
-export function isResponse({ type }: PeerMessage): boolean {
+export function isCampaign({ type }: Pick<PeerMessage, "type">): boolean {
+  return type === "RequestVote" || type === "RequestPreVote";
+}
+
+/** Whether the message can change a follower's log. */
+export function isReplication({ type }: Pick<PeerMessage, "type">): boolean {
+  return type === "Append" || type === "InstallSnapshot";
+}
+
+export function hasArrived(transit: LoggedMessage | null | undefined): boolean {
+  return (transit?.at ?? Infinity) < Infinity;
+}
+
+/** The index up to which a response confirms the leader's log, or 0. */
+export function acknowledgedBy(response: Transit | null): number {
+  return response?.message.type === "AppendResponse" && response.isPositive ? response.message.index : 0;
+}
+
+export function isResponse({ type }: Pick<PeerMessage, "type">): boolean {
   return type.endsWith("Response");
 }
 
@@ -222,6 +289,22 @@ export function isRefusal(message: PeerMessage): boolean {
 /** Whether the message's term is one that its sender has reached. A pre-vote only asks about a term. */
 export function hasRealTerm({ type }: PeerMessage): boolean {
   return type !== "RequestPreVote" && type !== "RequestPreVoteResponse";
+}
+
+const NO_ENTRY: EntryId = { index: 0, term: 0 };
+
+export function summaryOf(message: PeerMessage): Summary {
+  const { from, term, to, type } = message;
+  const entries = type === "Append" ? message.entries : [];
+  const position = type === "Append"
+    ? message.prev
+    : type === "InstallSnapshot"
+    ? message.snapshot
+    : type === "RequestVote" || type === "RequestPreVote"
+    ? message.last
+    : NO_ENTRY;
+  const end = { index: position.index + entries.length, term: entries.at(-1)?.term ?? position.term };
+  return { from, to, term, type, position, entries, end, isPositive: !isRefusal(message) };
 }
 
 /** What a request shares with its response. Null if the fields of a response do not identify a request. */

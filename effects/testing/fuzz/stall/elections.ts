@@ -1,18 +1,17 @@
 // Finds out why connected nodes elect no leader.
 import type { EntryId } from "../../../../core/entry.ts";
-import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
-import { pushTo } from "../../../replay/common/push_to.ts";
-import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
 import {
-  endOf,
+  hasArrived,
   highest,
   isCampaign,
   isFromLeader,
   isReplication,
-  lineOf,
-  type ObservedRun,
-  type Request,
-} from "../observed_run.ts";
+  type Transit,
+} from "../../../replay/checks/causes/history.ts";
+import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
+import { pushTo } from "../../../replay/common/push_to.ts";
+import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
+import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { firstTimeoutOf, type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 
 /** A node that does not campaign within this many election timeouts never will. */
@@ -21,7 +20,7 @@ const MIN_PASSIVE_TIMEOUTS = 10;
 const MAX_CAMPAIGNS = 40;
 
 /** The requests of one candidate in one round. */
-type Campaign = readonly Request[];
+type Campaign = readonly Transit[];
 
 /** A mistake in one handler comes first, because the others may only show its effects. */
 export function findElectionStall(period: HealthyPeriod): FoundHint | null {
@@ -32,12 +31,12 @@ export function findElectionStall(period: HealthyPeriod): FoundHint | null {
 
 /** The latest campaigns. A round ends when the candidate changes its term, or asks a voter again. */
 function campaignsIn({ requests }: HealthyPeriod): readonly Campaign[] {
-  const campaigns: Request[][] = [];
-  const latest = new Map<number, Request[]>();
+  const campaigns: Transit[][] = [];
+  const latest = new Map<number, Transit[]>();
   for (const request of requests.filter(isCampaign)) {
     const round = latest.get(request.from) ?? [];
     const continues = round.length > 0 &&
-      round.every(({ kind, term, to }) => kind === request.kind && term === request.term && to !== request.to);
+      round.every(({ term, to, type }) => type === request.type && term === request.term && to !== request.to);
     if (continues) round.push(request);
     else latest.set(request.from, campaigns[campaigns.push([request]) - 1]);
   }
@@ -45,12 +44,12 @@ function campaignsIn({ requests }: HealthyPeriod): readonly Campaign[] {
   return campaigns.filter((round) => latest.get(round[0].from) !== round).slice(-MAX_CAMPAIGNS);
 }
 
-function grantsOf(campaign: Campaign): readonly Request[] {
-  return campaign.filter(({ response }) => response?.isPositive && response.arrived !== null);
+function grantsOf(campaign: Campaign): readonly Transit[] {
+  return campaign.filter(({ response }) => response?.isPositive && hasArrived(response));
 }
 
 function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundHint | null {
-  const votes = requests.filter(({ kind }) => kind === "vote");
+  const votes = requests.filter(({ type }) => type === "RequestVote");
   for (const node of nodes) {
     const own = votes.filter(({ from }) => from === node);
     if (own.length < MIN_REPEATS * nodes.length || own.some(({ term }) => term !== own[0].term)) continue;
@@ -63,32 +62,34 @@ function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundHint | null {
 }
 
 function findUnclaimedWin({ requests, run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
-  const nextOf = ([{ from, sent }]: Campaign): Request | undefined =>
-    campaigns.find(([one]) => one.from === from && one.sent.order > sent.order)?.[0];
+  const nextOf = ([{ from, sentBy }]: Campaign): Transit | undefined =>
+    campaigns.find(([one]) => one.from === from && one.sentBy > sentBy)?.[0];
   const isDeposed = (campaign: Campaign, before: number): boolean =>
     termsReaching(run, campaign[0].from, before) > campaign[0].term;
   const won = campaigns.filter((campaign) => {
-    const [{ from, kind, term }] = campaign;
-    const deciding = grantsOf(campaign).at(run.majority - 2)?.response?.arrived;
-    if (!deciding || isDeposed(campaign, deciding.order)) return false;
-    return kind === "vote" || !requests.some((one) => one.kind === "vote" && one.from === from && one.term >= term);
+    const [{ from, term, type }] = campaign;
+    const deciding = grantsOf(campaign).at(run.majority - 2)?.response;
+    if (!deciding || isDeposed(campaign, deciding.at)) return false;
+    return type === "RequestVote" ||
+      !requests.some((one) => one.type === "RequestVote" && one.from === from && one.term >= term);
   });
   const last = won.at(-1);
   if (last === undefined || won.length < MIN_REPEATS) return null;
-  const [{ from: node, kind, term }] = last;
+  const [{ from: node, term, type }] = last;
   const maxGrants = highest(won.map((campaign) => grantsOf(campaign).length));
   return {
     facts: {
       kind: "votes-without-leader",
       node,
       term,
-      isPreVote: kind === "preVote",
+      isPreVote: type === "RequestPreVote",
       hasSpareVote: maxGrants >= run.majority,
       hasAllVotes: maxGrants === run.ids.length - 1,
-      hasOtherTerm: kind === "vote" && won.flatMap(grantsOf).every(({ response, term }) => response?.term !== term),
+      hasOtherTerm: type === "RequestVote" &&
+        won.flatMap(grantsOf).every(({ response, term }) => response?.term !== term),
       staysCandidate: won.some((campaign) => {
         const next = nextOf(campaign);
-        return next !== undefined && !isDeposed(campaign, next.sent.order);
+        return next !== undefined && !isDeposed(campaign, next.sentBy);
       }),
       hasHadLeader: run.requests.some(isFromLeader),
     },
@@ -99,25 +100,27 @@ function findUnclaimedWin({ requests, run }: HealthyPeriod, campaigns: readonly 
 /** The highest term of the messages that have reached the node before a position. Pre-votes carry a future one. */
 function termsReaching({ requests, responses }: ObservedRun, node: number, before: number): number {
   const real = [
-    ...requests.filter(({ kind, to }) => to === node && kind !== "preVote"),
-    ...responses.filter(({ isPositive, request, to }) => to === node && !(isPositive && request?.kind === "preVote")),
+    ...requests.filter(({ to, type }) => to === node && type !== "RequestPreVote"),
+    ...responses.filter(({ isPositive, request, to }) =>
+      to === node && !(isPositive && request?.type === "RequestPreVote")
+    ),
   ];
-  return highest(real.map(({ arrived, term }) => arrived !== null && arrived.order < before ? term : 0));
+  return highest(real.map(({ at, term }) => at < before ? term : 0));
 }
 
 interface Vote {
   readonly term: number;
   readonly candidate: number;
-  readonly order: number;
+  readonly at: number;
 }
 
 /** By voter, the votes that the run shows. Asking for votes is a vote for oneself. */
 function votesIn({ requests }: ObservedRun): ReadonlyMap<number, readonly Vote[]> {
   const votes = new Map<number, Vote[]>();
-  for (const { from: candidate, kind, response, sent, term, to } of requests) {
-    if (kind !== "vote") continue;
-    pushTo(votes, candidate, { term, candidate, order: sent.order });
-    if (response?.isPositive) pushTo(votes, to, { term, candidate, order: response.sent.order });
+  for (const { from: candidate, response, sentBy, term, to, type } of requests) {
+    if (type !== "RequestVote") continue;
+    pushTo(votes, candidate, { term, candidate, at: sentBy });
+    if (response?.isPositive) pushTo(votes, to, { term, candidate, at: response.sentBy });
   }
   return votes;
 }
@@ -126,7 +129,7 @@ function votesIn({ requests }: ObservedRun): ReadonlyMap<number, readonly Vote[]
 function acceptedBy({ requests }: ObservedRun, node: number): EntryId | null {
   const accepted = requests.filter((one) => one.to === node && isReplication(one) && one.response?.isPositive);
   const term = highest(accepted.map(({ term }) => term));
-  const ends = accepted.filter((one) => one.term === term).map(endOf);
+  const ends = accepted.filter((one) => one.term === term).map(({ end }) => end);
   const end = ends.reduce((a, b) => b.index > a.index ? b : a, { index: 0, term: 0 });
   return end.index > 0 && end.term === 0 ? null : end;
 }
@@ -143,17 +146,17 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
   const votes = votesIn(run);
   const votesOf = (voter: number): readonly Vote[] => votes.get(voter) ?? [];
   /** Whether the voter withholds its vote, although neither a later term nor another vote binds it. */
-  const isFree = ({ arrived, from, kind, response, term, to }: Request): boolean => {
-    if (arrived === null || response?.isPositive || (response?.term ?? 0) > term) return false;
+  const isFree = ({ at, from, response, term, to, type }: Transit): boolean => {
+    if (at === Infinity || response?.isPositive || (response?.term ?? 0) > term) return false;
     // A pre-vote asks for the term after the voter's.
-    const maxTerm = kind === "vote" ? term : term - 1;
+    const maxTerm = type === "RequestVote" ? term : term - 1;
     const isBinding = (vote: Vote): boolean =>
-      vote.order < (response?.sent ?? arrived).order &&
+      vote.at < (response?.sentBy ?? at) &&
       (vote.term > maxTerm || (vote.term === term && vote.candidate !== from));
-    return !votesOf(to).some(isBinding) && termsReaching(run, to, arrived.order) <= maxTerm;
+    return !votesOf(to).some(isBinding) && termsReaching(run, to, at) <= maxTerm;
   };
   /** Whether the voter shows a lower term than the request's afterwards, in its response or by campaigning in that term. */
-  const keepsTerm = ({ response, term, to }: Request): boolean =>
+  const keepsTerm = ({ response, term, to }: Transit): boolean =>
     (response !== null && response.term > 0 && response.term < term) ||
     votesOf(to).some((vote) => vote.candidate === to && vote.term === term);
   for (const voter of nodes) {
@@ -162,17 +165,17 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
     const withheld = campaigns.flat().filter((one) => one.to === voter && !isNewer(log, one.position) && isFree(one));
     const last = withheld.at(-1);
     if (last === undefined || withheld.length < MIN_REPEATS) continue;
-    const firstLead = run.requests.find(isFromLeader)?.sent.order ?? Infinity;
-    const early = run.requests.filter((one) => one.kind === last.kind && one.sent.order < firstLead);
-    const hasNeverVoted = ({ term, to }: Request): boolean => (votesOf(to).at(0)?.term ?? Infinity) > term;
-    const isNewerLog = ({ position }: Request): boolean => firstLead < Infinity && isNewer(position, log);
+    const firstLead = run.requests.find(isFromLeader)?.sentBy ?? Infinity;
+    const early = run.requests.filter((one) => one.type === last.type && one.sentBy < firstLead);
+    const hasNeverVoted = ({ term, to }: Transit): boolean => (votesOf(to).at(0)?.term ?? Infinity) > term;
+    const isNewerLog = ({ position }: Transit): boolean => firstLead < Infinity && isNewer(position, log);
     const accepted = acceptedBy(run, last.from);
     const facts: HintFacts = {
       kind: "vote-withheld",
       voter,
       candidate: last.from,
       term: last.term,
-      isPreVote: last.kind === "preVote",
+      isPreVote: last.type === "RequestPreVote",
       isSilent: withheld.every(({ response }) => response === null),
       hasEverAnswered: run.requests.some((one) => isCampaign(one) && one.response !== null),
       keepsTerm: withheld.some(keepsTerm),
@@ -181,8 +184,8 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
       understatesLog: accepted !== null && isNewer(accepted, last.position) && run.lastCrashOf(last.from) < 0,
       grantsEqualLog: early.some(({ response }) => response?.isPositive),
       refusesFirstVote: early.some((one) => one.response?.isPositive === false && hasNeverVoted(one) && isFree(one)),
-      changesVote: run.requests.some(({ from, kind, response, term, to }) =>
-        kind === "vote" && response?.isPositive &&
+      changesVote: run.requests.some(({ from, response, term, to, type }) =>
+        type === "RequestVote" && response?.isPositive &&
         votesOf(to).some((earlier) => earlier.term < term && earlier.candidate !== from)
       ),
       hasHadLeader: firstLead < Infinity,
@@ -204,8 +207,8 @@ function findStaleCandidate(campaigns: readonly Campaign[]): FoundHint | null {
   const found = campaigns.flatMap((campaign, i): readonly FoundHint[] => {
     const next = campaigns.find(([one], j) => j > i && one.from === campaign[0].from)?.[0];
     const told = campaign.map(({ response }) => response).find((response) =>
-      next !== undefined && response?.arrived && response.arrived.order < next.sent.order && !response.isPositive &&
-      response.term >= next.term + Number(next.kind === "preVote")
+      next !== undefined && response !== null && response.at < next.sentBy && !response.isPositive &&
+      response.term >= next.term + Number(next.type === "RequestPreVote")
     );
     if (next === undefined || !told) return [];
     return [{
@@ -222,8 +225,8 @@ function passiveNodesIn({ endMs, nodes, requests, run, startMs }: HealthyPeriod)
     return [];
   }
   return nodes.filter((node) =>
-    !requests.some(({ from, kind, response, to }) =>
-      from === node || (to === node && kind === "vote" && response?.isPositive)
+    !requests.some(({ from, response, to, type }) =>
+      from === node || (to === node && type === "RequestVote" && response?.isPositive)
     )
   );
 }
@@ -234,13 +237,13 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   if (nodes.length === 0) return null;
   const received = requests.filter(({ to }) => nodes.includes(to));
   const lastRequests = nodes.map((node) =>
-    run.requests.findLast(({ from, sent }) => from === node && sent.order > run.lastCrashOf(node))
+    run.requests.findLast(({ from, sentBy }) => from === node && sentBy > run.lastCrashOf(node))
   );
   const roles = nodes.map((node, i) => {
     const last = lastRequests[i];
     if (last === undefined) return run.lastCrashOf(node) < 0 ? "follower" : "restarted";
     const hasLeader = run.requests.some((one) =>
-      one.to === node && isFromLeader(one) && one.term >= last.term && (one.arrived?.order ?? 0) > last.sent.order
+      one.to === node && isFromLeader(one) && one.term >= last.term && hasArrived(one) && one.at > last.sentBy
     );
     if (hasLeader || termsReaching(run, node, Infinity) > last.term) return "deposed";
     return isCampaign(last) ? "candidate" : "leader";
@@ -257,12 +260,12 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
 }
 
 /** The terms with several candidates, if most terms have them. */
-function splitTermsOf(campaigns: readonly Campaign[]): readonly (readonly Request[])[] {
-  const terms = new Map<number, Request[]>();
-  for (const [first] of campaigns) if (first.kind === "vote") pushTo(terms, first.term, first);
+function splitTermsOf(campaigns: readonly Campaign[]): readonly (readonly Transit[])[] {
+  const terms = new Map<number, Transit[]>();
+  for (const [first] of campaigns) if (first.type === "RequestVote") pushTo(terms, first.term, first);
   // A rival that has already received a request of its term did not time out together with the first candidate.
-  const isTogether = ({ from, sent, term }: Request): boolean =>
-    !campaigns.flat().some((one) => one.to === from && one.term === term && (one.arrived ?? sent).order < sent.order);
+  const isTogether = ({ from, sentBy, term }: Transit): boolean =>
+    !campaigns.flat().some((one) => one.to === from && one.term === term && one.at < sentBy);
   const split = [...terms.values()].filter(([first, ...rivals]) =>
     rivals.some((rival) => rival.from !== first.from && isTogether(rival))
   );
@@ -272,7 +275,7 @@ function splitTermsOf(campaigns: readonly Campaign[]): readonly (readonly Reques
 /** For each node, the times between its campaigns for real votes. */
 function intervalsOf(campaigns: readonly Campaign[]): readonly (readonly number[])[] {
   const times = new Map<number, number[]>();
-  for (const [{ from, kind, sent }] of campaigns) if (kind === "vote") pushTo(times, from, sent.at);
+  for (const [{ from, sentMs, type }] of campaigns) if (type === "RequestVote") pushTo(times, from, sentMs);
   return [...times.values()].map((own) => own.slice(1).map((at, i) => at - own[i]));
 }
 

@@ -1,5 +1,6 @@
 // The end of a run, in which some nodes are up and connected. A missing message was then never sent.
-import type { ObservedRun, Request, Response } from "../observed_run.ts";
+import type { Transit } from "../../../replay/checks/causes/history.ts";
+import type { ObservedRun } from "../observed_run.ts";
 
 /** A pattern counts once it has repeated this often. */
 export const MIN_REPEATS = 3;
@@ -10,18 +11,18 @@ export interface HealthyPeriod {
   readonly startMs: number;
   readonly endMs: number;
   /** What these nodes send each other in it. */
-  readonly requests: readonly Request[];
-  readonly responses: readonly Response[];
+  readonly requests: readonly Transit[];
+  readonly responses: readonly Transit[];
 }
 
 export function periodOf(run: ObservedRun, nodes: readonly number[], startMs: number, endMs: number): HealthyPeriod {
-  const isIn = ({ arrived, from, sent, to }: Request | Response): boolean =>
-    sent.at >= startMs && arrived !== null && nodes.includes(from) && nodes.includes(to);
+  const isIn = ({ at, from, sentMs, to }: Transit): boolean =>
+    sentMs >= startMs && at < Infinity && nodes.includes(from) && nodes.includes(to);
   return { run, nodes, startMs, endMs, requests: run.requests.filter(isIn), responses: run.responses.filter(isIn) };
 }
 
 /** One election timeout: the time until the first campaign, unless the nodes campaign as soon as they start. */
 export function firstTimeoutOf({ cluster: { settings }, requests }: ObservedRun): number {
-  const ms = requests.at(0)?.sent.at ?? 0;
+  const ms = requests.at(0)?.sentMs ?? 0;
   return ms > settings.tickMs ? ms : settings.electionMs;
 }

@@ -1,15 +1,8 @@
 // Finds out why leaders are replaced although every message arrives, or why one does not step down.
+import { highest, isCampaign, isFromLeader, type Transit } from "../../../replay/checks/causes/history.ts";
 import { pushTo } from "../../../replay/common/push_to.ts";
 import type { FoundHint } from "../../../replay/message_log/hints/hint_facts.ts";
-import {
-  highest,
-  isCampaign,
-  isFromLeader,
-  lineOf,
-  type ObservedRun,
-  type Request,
-  type Response,
-} from "../observed_run.ts";
+import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { firstTimeoutOf, type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 import { findLaggingFollower, type Reign, reignOf } from "./replication.ts";
 
@@ -19,9 +12,9 @@ const MAX_REIGNS = 20;
 interface Ending {
   readonly reign: Reign;
   /** The first vote request of a later term. */
-  readonly challenge: Request;
+  readonly challenge: Transit;
   /** The leader's last message to the challenger, and the time since then. */
-  readonly heard: Request | undefined;
+  readonly heard: Transit | undefined;
   readonly silenceMs: number;
   /** `neglected` means that the leader kept sending to the other followers. */
   readonly kind: "heard" | "neglected" | "silent" | "own";
@@ -71,19 +64,19 @@ export function findLeaderChanges(period: HealthyPeriod): FoundHint | null {
 }
 
 function endingOf({ requests, run }: HealthyPeriod, reign: Reign): Ending | null {
-  const challenge = requests.find(({ kind, term }) => kind === "vote" && term > reign.term);
+  const challenge = requests.find(({ term, type }) => type === "RequestVote" && term > reign.term);
   if (challenge === undefined) return null;
-  const before = reign.requests.filter(({ arrived }) => arrived !== null && arrived.order < challenge.sent.order);
+  const before = reign.requests.filter(({ at }) => at < challenge.sentBy);
   if (before.length === 0) return null;
   const heard = before.findLast(({ to }) => to === challenge.from);
-  const silenceMs = challenge.sent.at - (heard?.arrived ?? before[0].sent).at;
+  const silenceMs = challenge.sentMs - (heard?.arrivedMs ?? before[0].sentMs);
   // Election timeouts vary, but rarely by more than a factor of two.
   const isRecent = (ms: number): boolean => 2 * ms < firstTimeoutOf(run);
   const kind = challenge.from === reign.leader
     ? "own"
     : heard !== undefined && isRecent(silenceMs)
     ? "heard"
-    : isRecent(challenge.sent.at - before[before.length - 1].sent.at)
+    : isRecent(challenge.sentMs - before[before.length - 1].sentMs)
     ? "neglected"
     : "silent";
   return { reign, challenge, heard, silenceMs, kind };
@@ -93,9 +86,9 @@ function endingOf({ requests, run }: HealthyPeriod, reign: Reign): Ending | null
 function shortestTimeoutOf({ requests }: ObservedRun): number {
   const latest = new Map<number, { readonly term: number; readonly at: number }>();
   let shortest = Infinity;
-  for (const { from, kind, sent: { at }, term } of requests) {
+  for (const { from, sentMs: at, term, type } of requests) {
     const previous = latest.get(from) ?? { term: 0, at: 0 };
-    if (kind !== "vote" || term <= previous.term) continue;
+    if (type !== "RequestVote" || term <= previous.term) continue;
     shortest = Math.min(shortest, at - previous.at);
     latest.set(from, { term, at });
   }
@@ -105,8 +98,8 @@ function shortestTimeoutOf({ requests }: ObservedRun): number {
 /** Whether the leader sends an empty request on its own accord, long after its previous one. */
 function sendsHeartbeats({ period: { run }, requests }: Reign): boolean {
   const pauseMs = run.cluster.settings.tickMs;
-  return requests.some(({ entries, sent }, i) =>
-    i > 0 && entries.length === 0 && sent.at - requests[i - 1].sent.at >= pauseMs
+  return requests.some(({ entries, sentMs }, i) =>
+    i > 0 && entries.length === 0 && sentMs - requests[i - 1].sentMs >= pauseMs
   );
 }
 
@@ -114,13 +107,12 @@ export function findStaleLeader(period: HealthyPeriod): FoundHint | null {
   for (const term of leaderTermsIn(period).slice(0, MAX_REIGNS)) {
     const { leader, requests } = reignOf(period, term);
     // The messages of one step may already be on their way.
-    const end = requests.at(-MIN_REPEATS * period.nodes.length)?.sent.order ?? 0;
-    const isTelling = (one: Request | Response): boolean =>
-      one.to === leader && one.term > term && (one.arrived?.order ?? Infinity) < end;
+    const end = requests.at(-MIN_REPEATS * period.nodes.length)?.sentBy ?? 0;
+    const isTelling = (one: Transit): boolean => one.to === leader && one.term > term && one.at < end;
     const told = {
       append: period.requests.find((one) => isFromLeader(one) && isTelling(one)),
       response: period.responses.find(isTelling),
-      vote: period.requests.find((one) => one.kind === "vote" && isTelling(one)),
+      vote: period.requests.find((one) => one.type === "RequestVote" && isTelling(one)),
     };
     const seenIn = (["append", "response", "vote"] as const).filter((kind) => told[kind] !== undefined);
     const first = told.append ?? told.response ?? told.vote;

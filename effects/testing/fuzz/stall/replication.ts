@@ -3,18 +3,16 @@
 //
 // Implementations count the commit index and the applied index from other bases than `prevLogIndex`. So an index is
 // behind only by more than one, which the proposals of a whole period make it.
-import { type FoundHint, type Loss, LOSSES } from "../../../replay/message_log/hints/hint_facts.ts";
 import {
   acknowledgedBy,
-  endOf,
+  hasArrived,
   highest,
   isFromLeader,
   isReplication,
-  lineOf,
-  type ObservedRun,
-  type Request,
-  type Response,
-} from "../observed_run.ts";
+  type Transit,
+} from "../../../replay/checks/causes/history.ts";
+import { type FoundHint, type Loss, LOSSES } from "../../../replay/message_log/hints/hint_facts.ts";
+import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
 
 const MIN_COMMIT_TIMEOUTS = 4;
@@ -25,31 +23,35 @@ export interface Reign {
   readonly leader: number;
   readonly term: number;
   /** Its requests in the period, and in the whole run. */
-  readonly requests: readonly Request[];
-  readonly allRequests: readonly Request[];
+  readonly requests: readonly Transit[];
+  readonly allRequests: readonly Transit[];
   /** The end of its log, as it was early enough for every follower to catch up. */
   readonly lastIndex: number;
 }
 
 /** `term` must have a leader in the period. */
 export function reignOf(period: HealthyPeriod, term: number): Reign {
-  const isOwn = (request: Request): boolean => isFromLeader(request) && request.term === term;
+  const isOwn = (request: Transit): boolean => isFromLeader(request) && request.term === term;
   const requests = period.requests.filter(isOwn);
   const allRequests = period.run.requests.filter(isOwn);
-  const settledMs = (requests[0].sent.at + 3 * requests[requests.length - 1].sent.at) / 4;
-  const lastIndex = highest(allRequests.map((one) => one.sent.at <= settledMs ? endOf(one).index : 0));
+  const settledMs = (requests[0].sentMs + 3 * requests[requests.length - 1].sentMs) / 4;
+  const lastIndex = highest(allRequests.map((one) => one.sentMs <= settledMs ? one.end.index : 0));
   return { period, leader: requests[0].from, term, requests, allRequests, lastIndex };
 }
 
 /** The highest index that the follower has acknowledged to this leader. */
 function matchOf({ allRequests }: Reign, node: number): number {
   return highest(
-    allRequests.map(({ response, to }) => to === node && response?.arrived ? acknowledgedBy(response) : 0),
+    allRequests.map(({ response, to }) => to === node && hasArrived(response) ? acknowledgedBy(response) : 0),
   );
 }
 
+function commitIn({ message }: Transit): number {
+  return "commit" in message ? message.commit : 0;
+}
+
 function commitOf({ allRequests }: Reign): number {
-  return highest(allRequests.map(({ commit }) => commit ?? 0));
+  return highest(allRequests.map(commitIn));
 }
 
 export function findReplicationStall(reign: Reign, behind: readonly number[]): FoundHint | null {
@@ -68,10 +70,10 @@ export function findReplicationStall(reign: Reign, behind: readonly number[]): F
 function findStuckFollower(reign: Reign, node: number): FoundHint | null {
   const sent = reign.requests.filter(({ to }) => to === node);
   const replication = sent.filter(isReplication);
-  const snapshots = replication.filter(({ kind }) => kind === "snapshot");
+  const snapshots = replication.filter(({ type }) => type === "InstallSnapshot");
   const rejected = replication.filter(({ response }) => response?.isPositive === false);
   const isLagging = matchOf(reign, node) < reign.lastIndex;
-  const isAnswered = ({ response }: Request): boolean => response !== null;
+  const isAnswered = ({ response }: Transit): boolean => response !== null;
   const isStillRejecting = replication.filter(isAnswered).slice(-MIN_REPEATS).every((one) => rejected.includes(one));
   if (snapshots.length >= MIN_REPEATS) return findRepeatedSnapshot(reign, node, snapshots);
   if (rejected.length >= MIN_REPEATS && (isLagging || isStillRejecting)) return findRejections(reign, node, rejected);
@@ -86,8 +88,8 @@ function answersHeartbeats({ requests }: Reign, node: number): boolean {
   return requests.some((one) => one.to === node && !hasPayload(one) && one.response !== null);
 }
 
-function hasPayload({ entries, kind }: Request): boolean {
-  return kind === "snapshot" || entries.length > 0;
+function hasPayload({ entries, type }: Transit): boolean {
+  return type === "InstallSnapshot" || entries.length > 0;
 }
 
 export function findLaggingFollower(reign: Reign, node: number): FoundHint | null {
@@ -97,9 +99,9 @@ export function findLaggingFollower(reign: Reign, node: number): FoundHint | nul
   if (match >= lastIndex) return null;
   const sent = allRequests.filter((one) => one.to === node && isReplication(one));
   const latest = sent.findLast(hasPayload);
-  const answered = sent.findLast(({ response }) => response?.arrived);
+  const answered = sent.findLast(({ response }) => hasArrived(response));
   const hasRejected = answered?.response?.isPositive === false;
-  const isAcknowledged = !!latest?.response?.isPositive && latest.response.arrived !== null;
+  const isAcknowledged = !!latest?.response?.isPositive && hasArrived(latest.response);
   return {
     facts: {
       kind: "lagging-follower",
@@ -108,7 +110,7 @@ export function findLaggingFollower(reign: Reign, node: number): FoundHint | nul
       lastIndex,
       answersHeartbeats: answersHeartbeats(reign, node),
       needsSnapshot: run.snapshotOf(leader) > match,
-      latest: latest && { kind: latest.kind === "snapshot" ? "snapshot" : "append", isAcknowledged },
+      latest: latest && { kind: latest.type === "InstallSnapshot" ? "snapshot" : "append", isAcknowledged },
       hasRejected,
     },
     quotes: [
@@ -118,12 +120,12 @@ export function findLaggingFollower(reign: Reign, node: number): FoundHint | nul
   };
 }
 
-function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Request[]): FoundHint {
+function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Transit[]): FoundHint {
   const { allRequests, leader, period: { run }, requests } = reign;
   const last = snapshots.findLast(({ response }) => response !== null) ?? snapshots[snapshots.length - 1];
   const { index, term } = last.position;
-  const next = requests.findLast(({ kind, position, response, to }) =>
-    to === node && kind === "append" && response?.isPositive === false &&
+  const next = requests.findLast(({ position, response, to, type }) =>
+    to === node && type === "Append" && response?.isPositive === false &&
     snapshots.some((one) => one.position.index === position.index)
   );
   /** By index, the term of the entry that the follower has last sent or accepted. */
@@ -145,8 +147,8 @@ function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Re
         : undefined,
       rejectsNextAppend: next !== undefined,
       hasWrongPrevTerm: next?.position.index === index && term > 0 && next.position.term !== term,
-      hadConflict: allRequests.some(({ kind, position: snapshot, to }) =>
-        kind === "snapshot" && to === node && (held.get(snapshot.index) ?? snapshot.term) !== snapshot.term
+      hadConflict: allRequests.some(({ position: snapshot, to, type }) =>
+        type === "InstallSnapshot" && to === node && (held.get(snapshot.index) ?? snapshot.term) !== snapshot.term
       ),
     },
     quotes: [[lineOf(last), "one snapshot"], [lineOf(last.response), "the response"], [
@@ -156,15 +158,15 @@ function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Re
   };
 }
 
-function isAckTooLow(request: Request): boolean {
-  return (request.response?.index ?? Infinity) < endOf(request).index;
+function isAckTooLow(request: Transit): boolean {
+  return request.response?.isPositive === true && acknowledgedBy(request.response) < request.end.index;
 }
 
-function hasOtherTerm({ response, term }: Request): boolean {
+function hasOtherTerm({ response, term }: Transit): boolean {
   return response !== null && response.term !== term;
 }
 
-function findSilence(reign: Reign, node: number, sent: readonly Request[]): FoundHint {
+function findSilence(reign: Reign, node: number, sent: readonly Transit[]): FoundHint {
   const { allRequests, leader, period } = reign;
   const { requests, responses, run } = period;
   const last = sent[sent.length - 1];
@@ -189,19 +191,19 @@ function findSilence(reign: Reign, node: number, sent: readonly Request[]): Foun
   };
 }
 
-function findRejections(reign: Reign, node: number, rejected: readonly Request[]): FoundHint {
+function findRejections(reign: Reign, node: number, rejected: readonly Transit[]): FoundHint {
   const { allRequests, leader, period: { run } } = reign;
   const lowest = rejected.reduce((a, b) => b.position.index < a.position.index ? b : a);
   const { index: prev, term: prevTerm } = lowest.position;
-  const termAt = ({ entries, position }: Request): number => entries[prev - position.index - 1]?.term ?? 0;
+  const termAt = ({ entries, position }: Transit): number => entries[prev - position.index - 1]?.term ?? 0;
   const shown = allRequests.find((one) => termAt(one) > 0);
-  const accepted = allRequests.findLast(({ response, sent, to }) =>
-    to === node && response !== null && prev > 0 && acknowledgedBy(response) >= prev && sent.order < lowest.sent.order
+  const accepted = allRequests.findLast(({ response, sentBy, to }) =>
+    to === node && prev > 0 && acknowledgedBy(response) >= prev && sentBy < lowest.sentBy
   );
   const shorter = accepted?.response ? shorterAppendAfter(run, accepted.response, prev) : undefined;
   const older = accepted?.response ? olderSnapshotAfter(run, accepted.response, prev) : undefined;
   const hasEvent = (kind: "crash" | "compaction" | "restore"): boolean =>
-    run.eventsOf(node, kind).some(({ order }) => order > (accepted?.response?.sent.order ?? Infinity));
+    run.eventsOf(kind, node).some(({ at }) => at > (accepted?.response?.sentBy ?? Infinity));
   const hasHappened: Record<Loss, boolean> = {
     crash: hasEvent("crash"),
     compaction: hasEvent("compaction"),
@@ -220,8 +222,8 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
       inSnapshot: snapshot === 0 || prev > snapshot ? null : prev === snapshot ? "atEnd" : "within",
       needsSnapshot: prev <= run.snapshotOf(leader),
       sinceAccepted: accepted?.response ? LOSSES.filter((loss) => hasHappened[loss]) : null,
-      hasAnyAccepted: run.requests.some(({ kind, response }) => kind === "append" && response?.isPositive),
-      sendsSnapshots: run.requests.some(({ kind }) => kind === "snapshot"),
+      hasAnyAccepted: run.requests.some(({ response, type }) => type === "Append" && response?.isPositive),
+      sendsSnapshots: run.requests.some(({ type }) => type === "InstallSnapshot"),
       goesBack: goesBack(run),
       hasLedBefore: run.requests.some((one) => one.from === leader && isFromLeader(one) && one.term < reign.term),
       hasHint: rejected.some(({ response }) => response?.hasHint),
@@ -232,7 +234,7 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
       [lineOf(accepted?.response), `node ${node} acknowledges that index`],
       [lineOf(shorter), `node ${node} accepts this append, which ends earlier, after it has sent its acknowledgement`],
       [
-        older?.lastArrived?.line ?? 0,
+        lineOf(older),
         `node ${node} gets this snapshot, which ends earlier, after it has sent its acknowledgement`,
       ],
       [shown !== undefined && termAt(shown) !== prevTerm ? lineOf(shown) : 0, "the leader shows the entry's term"],
@@ -241,39 +243,38 @@ function findRejections(reign: Reign, node: number, rejected: readonly Request[]
 }
 
 /** A node may drop entries for a late snapshot without restoring it. */
-function olderSnapshotAfter({ requests }: ObservedRun, { from, sent }: Response, index: number): Request | undefined {
-  return requests.findLast(({ kind, lastArrived, position, to }) =>
-    to === from && kind === "snapshot" && position.index < index && (lastArrived?.order ?? 0) > sent.order
+function olderSnapshotAfter(run: ObservedRun, { from, sentBy }: Transit, index: number): Transit | undefined {
+  return run.receivedBy(from, { after: sentBy, by: Infinity }).findLast(({ end, type }) =>
+    type === "InstallSnapshot" && end.index < index
   );
 }
 
 /** The last append that ends before `index`, among those that the node accepts after the acknowledgement. */
-function shorterAppendAfter({ requests }: ObservedRun, { from, sent }: Response, index: number): Request | undefined {
-  const shorter = requests.filter((one) =>
-    one.to === from && one.kind === "append" && one.response?.isPositive && one.response.sent.order > sent.order &&
-    endOf(one).index < index
+function shorterAppendAfter(run: ObservedRun, { from, sentBy }: Transit, index: number): Transit | undefined {
+  const shorter = run.receivedBy(from).filter(({ end, response, type }) =>
+    type === "Append" && response?.isPositive && response.sentBy > sentBy && end.index < index
   );
   // A node that acknowledges more than the append, such as its snapshot, has not cut its log back to that append.
-  return shorter.findLast((one) => one.response !== null && acknowledgedBy(one.response) === endOf(one).index) ??
+  return shorter.findLast((one) => acknowledgedBy(one.response) === one.end.index) ??
     shorter.at(-1);
 }
 
 /** Whether any leader has sent an append that starts before one that was rejected. */
 function goesBack({ requests }: ObservedRun): boolean {
   const rejected = new Map<string, number>();
-  return requests.some(({ kind, position, response, term, to }) => {
-    if (kind !== "append") return false;
+  return requests.some(({ position, response, term, to, type }) => {
+    if (type !== "Append") return false;
     const isLower = position.index < (rejected.get(`${term} ${to}`) ?? -Infinity);
     if (response?.isPositive === false) rejected.set(`${term} ${to}`, position.index);
     return isLower;
   });
 }
 
-function findRepeatedAppend({ leader }: Reign, node: number, accepted: readonly Request[]): FoundHint | null {
+function findRepeatedAppend({ leader }: Reign, node: number, accepted: readonly Transit[]): FoundHint | null {
   const last = accepted[accepted.length - 1];
-  const { index } = endOf(last);
+  const { index } = last.end;
   // The follower is only slow to catch up.
-  if (!isAckTooLow(last) && endOf(accepted[0]).index < index) return null;
+  if (!isAckTooLow(last) && accepted[0].end.index < index) return null;
   return {
     facts: {
       kind: "append-repeated",
@@ -303,11 +304,11 @@ function findStuckCommit(reign: Reign): FoundHint | null {
     entries.flatMap((entry, i) => entry.term === term || entry.term === 0 ? [position.index + i + 1] : [])
   );
   const ownIndex = ownIndexes.reduce((a, b) => Math.min(a, b), Infinity);
-  const showsCommit = allRequests.some((one) => one.commit !== null);
+  const showsCommit = allRequests.some((one) => one.showsCommit);
   if (!showsCommit || replicated <= commit + 1 || replicated < ownIndex) return null;
   // The leader has committed more than it announces.
   if (run.reachedBy(leader) > commit + 1) return null;
-  const acknowledged = requests.findLast(({ response }) => response !== null && acknowledgedBy(response) >= replicated);
+  const acknowledged = requests.findLast(({ response }) => acknowledgedBy(response) >= replicated);
   return {
     facts: {
       kind: "commit-stalled",
@@ -318,7 +319,7 @@ function findStuckCommit(reign: Reign): FoundHint | null {
       hasOlderEntry: commit + 1 < ownIndex &&
         allRequests.some(({ position }) => position.term > 0 && position.term < term),
       hasCommittedInTerm: commit >= ownIndex,
-      hasEverCommitted: run.cluster.machines.transcript.history.some(({ kind }) => kind === "apply"),
+      hasEverCommitted: run.ids.some((id) => run.eventsOf("apply", id).length > 0),
       hasOtherTerm: requests.filter(({ response }) => response?.isPositive).every(hasOtherTerm),
     },
     quotes: [
@@ -330,10 +331,10 @@ function findStuckCommit(reign: Reign): FoundHint | null {
 
 function findMissingEntries(reign: Reign): FoundHint | null {
   const { allRequests, leader, period, requests } = reign;
-  const earlier = allRequests.filter(({ sent }) => sent.at < period.startMs);
-  const grows = (measure: (request: Request) => number): boolean =>
+  const earlier = allRequests.filter(({ sentMs }) => sentMs < period.startMs);
+  const grows = (measure: (request: Transit) => number): boolean =>
     highest(requests.map(measure)) > highest(earlier.map(measure));
-  if (earlier.length === 0 || grows((one) => endOf(one).index) || grows(({ command }) => command)) return null;
+  if (earlier.length === 0 || grows((one) => one.end.index) || grows(({ command = 0 }) => command)) return null;
   // A leader that limits the size of its appends shows no later entry while it repeats one.
   const accepted = requests.filter(({ entries, response }) => entries.length > 0 && response?.isPositive);
   const repeated = accepted.filter(({ to }) => to === accepted[0].to);
@@ -348,15 +349,18 @@ function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint
   const { leader, period: { nodes, run, startMs }, requests } = reign;
   const node = behind.find((id) => id !== leader) ?? leader;
   const told = requests.filter((one) => node === leader || (one.to === node && one.response?.isPositive));
-  if (!told.some((one) => one.commit !== null)) return null;
-  const commit = highest(told.map((one) => one.commit ?? 0));
-  const quotes = [[lineOf(told.findLast((one) => one.commit === commit)), "the commit index"]] as const;
+  if (!told.some((one) => one.showsCommit)) return null;
+  const commit = highest(told.map(commitIn));
+  const quotes = [[
+    lineOf(told.findLast((one) => one.showsCommit && commitIn(one) === commit)),
+    "the commit index",
+  ]] as const;
   const applied = run.reachedBy(leader);
   if (commit + 1 < replicatedOf(reign)) {
     const isKnown = node !== leader && commit + 1 < applied;
     return isKnown ? { facts: { kind: "commit-not-sent", leader, node, applied, commit }, quotes } : null;
   }
-  const events = run.eventsOf(node, "apply", "crash", "restore");
+  const events = run.eventsOf(["apply", "crash", "restore"], node);
   const [before, last] = [events.at(-2)?.kind, events.at(-1)?.kind];
   return {
     facts: {
@@ -364,9 +368,9 @@ function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint
       node,
       commit,
       isLeader: node === leader,
-      reportsEntries: events.filter(({ at }) => at >= startMs).length >= MIN_REPEATS &&
+      reportsEntries: events.filter(({ ms = 0 }) => ms >= startMs).length >= MIN_REPEATS &&
         run.reachedBy(node) + 1 >= commit,
-      hasAnyApplied: run.ids.some((id) => run.eventsOf(id, "apply").length > 0),
+      hasAnyApplied: run.ids.some((id) => run.eventsOf("apply", id).length > 0),
       hasWorkingFollower: nodes.some((id) => id !== leader && !behind.includes(id)),
       isLeaderBehind: behind.includes(leader),
       // A snapshot that is restored after a crash belongs to the restart.
