@@ -1,6 +1,13 @@
 // Explains the error of a node by its input. A stack shows where the node failed, but not that a message was older than
 // its state.
-import { type History, type NodeEvent, ofType, type Transit, until } from "../../replay/checks/causes/history.ts";
+import {
+  acknowledgedBy,
+  type History,
+  type NodeEvent,
+  ofType,
+  type Transit,
+  until,
+} from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import { possible } from "../../replay/message_log/hints/bugs.ts";
 import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
@@ -58,11 +65,12 @@ export function reasonForError(run: ObservedRun, { input, node }: Thrown, hints:
     : {};
   const late = findLateAppend(run, node, input !== null);
   const diagnosis = diagnose(CAUSES, { type: message?.type, index, ...cluster.machines.indexesOf(node), late });
-  if (diagnosis.causes.length === 0) {
-    const hint = hints.at(0) ?? null;
-    return { hint, diagnosis: hint?.diagnosis ?? diagnosis };
+  const [other] = hints.filter((hint) => hint.cause !== "");
+  if (diagnosis.causes.length === 0 && other !== undefined) {
+    const stated = { isProven: true, causes: [{ id: other.kind, text: other.cause }], proof: [] };
+    return { hint: other, diagnosis: other.diagnosis ?? stated };
   }
-  if (late === null || diagnosis.causes[0].id !== "truncation-without-conflict") return { hint: null, diagnosis };
+  if (late === null || diagnosis.causes.at(0)?.id !== "truncation-without-conflict") return { hint: null, diagnosis };
   const { append, applied, end } = late;
   const hint = {
     kind: "late-append",
@@ -79,7 +87,9 @@ function findLateAppend(history: History, node: number, hasInput: boolean): Late
   let late: LateAppend | null = null;
   let reached = Infinity;
   for (const append of ofType(received, "Append", "InstallSnapshot")) {
-    const { at, end: { index: end }, message } = append;
+    const { at, message, response } = append;
+    // A node may answer a late append with its own commit index, which shows that it has kept those entries.
+    const end = Math.max(append.end.index, acknowledgedBy(response));
     const isAccepted = history.replyTo(append)?.isPositive;
     if (!(isAccepted ?? (hasInput && append === received.at(-1)))) continue;
     const start = message.type === "Append" ? message.prev.index : 0;

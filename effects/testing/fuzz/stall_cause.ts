@@ -1,4 +1,7 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
+//
+// The finders in `stall/` know that every message arrives by then, so one missing message is evidence. Those of a log
+// must allow for loss. Both report the same facts to the table in `hints/kinds.ts`.
 import { isFromLeader } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";

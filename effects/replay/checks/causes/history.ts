@@ -108,29 +108,28 @@ export class History {
   constructor(messages: readonly LoggedMessage[], events: readonly NodeEvent[], readonly knows: Knowledge) {
     this.#events = groupBy(events, ({ node }) => node);
     const deliveries = new Map<number, Transit>();
-    const transits = new Map<LoggedMessage | null, Transit>();
+    const transits = new Map<LoggedMessage["request"], Transit>();
     const requests = new Map<string, { readonly first: Transit; readonly last: Transit }>();
     this.all = messages.map((logged) => {
-      const key = exchangeOf(logged.message);
+      const { arrivedMs = NaN, message, request: stated, sentMs = NaN } = logged;
+      const key = exchangeOf(message);
       const known = key === null ? undefined : requests.get(key);
       const delivery = deliveries.get(logged.triggerAt ?? NaN);
-      const named = delivery?.message.to === logged.message.from ? delivery : undefined;
-      const { message, request: answered, sentMs = NaN, arrivedMs = NaN } = logged;
+      const named = delivery?.to === message.from ? delivery : undefined;
       const place = this.#place(logged, named, isResponse(message) ? known : undefined);
-      const request = (answered === undefined ? place.trigger : transits.get(answered)) ?? null;
+      const request = (stated === undefined && isResponse(message) ? place.trigger : transits.get(stated)) ?? null;
       const transit: Transit = {
         ...logged,
         ...summaryOf(message),
         ...place,
         sentMs,
         arrivedMs,
-        request: isResponse(message) ? request : null,
+        request,
         response: null,
       };
       transits.set(logged, transit);
-      if (transit.request !== null) {
-        transit.request.response ??= transit;
-      } else if (!isResponse(message) && key !== null && logged.at < Infinity) {
+      if (request !== null) request.response ??= transit;
+      if (!isResponse(message) && key !== null && logged.at < Infinity) {
         requests.set(key, { first: known?.first ?? transit, last: transit });
       }
       deliveries.set(logged.at, transit);

@@ -48,7 +48,7 @@ const ROLES = ["node", "leader", "voter", "candidate"] as const;
 type Causes<Facts> = readonly Cause<Facts & Setting>[];
 
 interface Row<Facts> {
-  /** The released name, if it is not the kind. */
+  /** The released name, if it is not the kind. In one case `replay` and `fuzz` have released different names. */
   readonly name?: string | ((facts: Facts & Setting) => string);
   /** Present if the hint shows one wrong answer or request. That may be the cause of other findings. */
   readonly handler?: Handler;
@@ -60,7 +60,7 @@ interface Row<Facts> {
 interface Handler {
   /** Whether the mistake may be long past when the cluster stalls, so that it overrules the stall's own causes. */
   readonly isRoot?: true;
-  /** The causes of a violation that describe the same bug. */
+  /** The causes of a violation that describe the same bug. A hint with the name of another row uses that row's. */
   readonly explains?: readonly BugId[];
 }
 

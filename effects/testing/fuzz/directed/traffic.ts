@@ -1,4 +1,7 @@
 // What the messages of a directed run show about each node, and which of them their receivers have moved past.
+//
+// This is the director's state, which changes while the run is in progress and decides the events of released
+// schedules. A failure is explained from the run's `History` instead, which `observed_run.ts` reads once it has ended.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
