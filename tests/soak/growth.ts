@@ -1,5 +1,9 @@
 // Decides whether a process's resource use is flat. A leak grows in every round, whereas caches, bounded histories and
 // compiled code stop growing, so the soak runs rounds until the latest ones are flat or it reaches their limit.
+//
+// A round may add 24 kB of heap, 2 MB of resident memory and 4 KiB on disk, as the median of three rounds. A run fails
+// if it still adds more after 40 rounds. A round makes 40 connections, or 800 with `--long`, which therefore finds a
+// leak of 30 bytes per connection.
 
 export const RESOURCES = ["heap", "resident", "disk", "descriptors", "timers", "listeners"] as const;
 

@@ -1,4 +1,15 @@
 // Named explorations with known state counts.
+//
+// `narrow` and the presets after it allow one message per link. Two commands with reordering exceed 50 million states,
+// and are not covered.
+//
+// `leases` and the presets after it use the rules of a running node, and allow two campaigns. `replacement` and
+// `promotion` turn promises off. In the others, time may pass in any state, on all nodes at once, in steps of one
+// `promiseMs`. The model assumes the worst case for a lease: the leader's clock is 10 % slow, and a voter's ticks have
+// already run past the election timeout. In `proxy`, only lease reads are protected.
+//
+// Leaders do not tick in the model, so only the random schedules and the simulator cover automatic transfers and
+// `WitnessedRead`.
 import type { Change, ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { NODE_OPTIONS, type Options } from "../../../core/options.ts";

@@ -1,5 +1,16 @@
 // Runs a plan: starts the cluster, runs clients under faults, heals the cluster and checks that it recovers. If the
 // plan asks for it, the lasting phase (`lasting/`) comes before the final checks.
+//
+// After the healing, these steps must finish one after the other. E is the election timeout.
+//
+// ```text
+// a leader exists                                             10 E of the slowest node + 2 s
+// operator actions finish, all members run, all requests end  60 E + 2 s each
+// every node serves every kind of request                     30 E
+// the next deadline fires without writes                      60 E + 22 s
+// leader work runs, a watch catches up, replicas converge     60 E + 2 s each
+// every node closes                                           60 E
+// ```
 import process from "node:process";
 import { isFit } from "../../../core/campaign.ts";
 import type { App } from "./app.ts";

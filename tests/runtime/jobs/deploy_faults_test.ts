@@ -1,4 +1,11 @@
 // A job has one holder and a rising fence, whatever a deploy does to its workers and its directory.
+//
+// An overlap of two runs is excused in two cases:
+// - A worker was reloaded during a run that outlasts `jobGraceMs`. Another worker may then start a run beside it, but
+//   the reloaded worker may not. The test does not check that the other worker has waited that long.
+// - The running worker has neither a common lock nor a socket, so a standby can displace it while it is paused.
+//
+// A seed may have one excused overlap for each slow reload, and the test without sockets must have exactly one.
 import {
   assert,
   assertEquals,

@@ -1,5 +1,8 @@
 // Checks that a membership change does not interrupt a healthy cluster for longer than a leadership transfer takes. A
 // leader that loses its vote without a transfer steps down, and the others then wait for their election timeout.
+//
+// The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its
+// vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted.
 import * as O from "fp-ts/lib/Option.js";
 import type { Node } from "../../../../core/node.ts";
 import type { Check } from "../../../replay/checks/check.ts";

@@ -1,5 +1,15 @@
 // Checks that a membership change which has succeeded would survive the loss of the leader. A configuration takes effect
 // when it is applied, so a majority of the new voters must have stored that the change is committed.
+//
+// A call may succeed without that, so a missing majority is excused in these cases, whether or not an injected fault
+// caused them. Each excuse is counted and noted in the run's history.
+// - The node that was asked has stopped or restarted during the call.
+// - The call has reached its deadline.
+// - The leader is lost: no node leads in the term of the change, or some node has a higher term.
+//
+// Two more cases pass without being counted. A change is not checked if no leader was seen to apply it. And a voter
+// whose disk has had bits flipped counts as having stored the commit. The changes that a cluster makes by itself have
+// no caller, and are not checked.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type ConfigurationIds, isJoint } from "../../../../core/configuration.ts";

@@ -2,6 +2,14 @@
 //
 // Raft is reduced to one rule: a connected majority elects a leader, which commits and replicates at once. A fault
 // can keep the followers from learning of the commit.
+//
+// Handshakes and the choice of voters use the real functions. Probes are answered at once, timers fire at any time, and
+// a process may be killed between two actions of one step. Stale DNS, wrong clocks and jobs are left to the simulator.
+//
+// There are two schedules. Under `any`, probes interleave with all other events. Under `prompt`, the processes probe in
+// turn until nothing changes, while starts, timeouts and faults still come in every order. With two faults, the model
+// visits about 65,000 states, and excuses about 12,900 states or moves, mostly because half of the processes lose their
+// data.
 import * as O from "fp-ts/lib/Option.js";
 import { admit, type LocalView } from "../../../../core/forming/admission.ts";
 import { type Handshake, knownPeer } from "../../../../core/forming/handshake.ts";
