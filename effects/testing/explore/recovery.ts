@@ -6,6 +6,8 @@
 // timeouts. The hosts do only what the contract in docs/reference/reducer.md requires.
 //
 // Corrupt nodes stay corrupt, and lost entries stay lost. Raft then needs a quorum of intact voters, and no more.
+//
+// Each node that hears no leader gets three turns to campaign.
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../core/campaign.ts";
 import { isVoter } from "../../../core/configuration.ts";

@@ -30,7 +30,13 @@ export interface OperationOutcome {
   readonly output: string | null;
 }
 
-/** A request and its outcome. Times may use any monotonic unit; raftfold writes nanoseconds. */
+/**
+ * A request and its outcome. Times may use any monotonic unit; raftfold writes nanoseconds.
+ *
+ * For Knossos or Elle, convert each operation to two events, and use its position as their `process`. The first event
+ * is an `invoke`. The second is an `ok`, a `fail` or, if the outcome is unknown, an `info` at the end of the history.
+ * The models of these two checkers cover only registers and list appends, so limit your commands accordingly.
+ */
 export interface Operation extends OperationRequest, OperationOutcome {
   /** The client's ID. */
   readonly client: number;

@@ -2,6 +2,9 @@
 // faulty. Stalled nodes stay stalled. Corrupt and faulty nodes are repaired only once too few voters are left.
 //
 // The hosts do only what the contract in docs/reference/reducer.md requires.
+//
+// The check runs with no faulty node, and with as many as possible, which are down, or send but do not receive. The
+// cluster has 30 election timeouts.
 import type { Leader, Node, NodeId, PeerMessage } from "../../../core/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { hasIntactQuorum, unfinishedWork } from "../../../effects/testing/explore/recovery.ts";
