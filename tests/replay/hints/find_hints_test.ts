@@ -179,7 +179,13 @@ describe("hints about replication", () => {
     const snapshot = message("Snapshot", 1, 3, 1, "snapshot:<metadata:<index:1 term:1 > >");
     assertMatch(causeAfter(snapshot), /^Possibly this: A snapshot removes acknowledged entries/);
     assertMatch(causeAfter(...replicate(3, 1)), /^Possibly this: A follower deletes entries that do not conflict/);
-    assertMatch(causeAfter(), /^Possibly one of these: \(1\) The log is not persisted.* \(2\) The follower's check/);
+    const rejected = exchange("Append", 1, 3, 1, "log_term:1 index:1 commit:1", "reject:true");
+    for (const between of [[], rejected]) {
+      assertMatch(
+        causeAfter(...between),
+        /^Possibly one of these: \(1\) The log is not persisted.* \(2\) The follower's check/,
+      );
+    }
   });
 
   it("name repeated snapshots, unanswered appends and a dropped proposal", () => {

@@ -36,17 +36,25 @@ class Streak {
   }
 }
 
+interface Shorter {
+  readonly end: number;
+  readonly line: number;
+}
+
 class Follower {
   /** The highest acknowledged index, and its line. */
   match = 0;
   matchLine = 0;
-  /** The line on which that index reached the follower, and the same for `reached`. */
+  /** The line on which that index reached the follower. */
   matchedLine = 0;
-  reachedLine = 0;
-  /** The highest index that reached the follower since its last rejection. */
+  /** The highest index that reached the follower since its last rejection, and its line. */
   reached = 0;
-  /** The latest snapshot and the latest append that end before an index that had reached it. */
-  readonly shorter = { InstallSnapshot: { end: Infinity, line: 0 }, Append: { end: Infinity, line: 0 } };
+  reachedLine = 0;
+  /** The latest snapshot and the latest accepted append that end before an index that had reached it. */
+  shorterSnapshot: Shorter | null = null;
+  shorterAppend: Shorter | null = null;
+  /** Such an append, until it is answered. */
+  openShorterAppend: Shorter | null = null;
   /** The previous index of the latest append, and its line. */
   prev = 0;
   appendLine = 0;
@@ -195,9 +203,10 @@ class Leader {
     if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
     this.#sendsHeartbeats ||= message.type === "Heartbeat";
     if (message.type !== "Heartbeat" && endOf(message).index < Math.max(follower.match, follower.reached)) {
-      // A rejected append changes no log.
-      const isRetry = message.type === "Append" && follower.isRejecting;
-      if (!isRetry) follower.shorter[message.type] = { end: endOf(message).index, line };
+      follower[message.type === "Append" ? "openShorterAppend" : "shorterSnapshot"] = {
+        end: endOf(message).index,
+        line,
+      };
     }
     if (message.type === "InstallSnapshot") {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
@@ -225,6 +234,8 @@ class Leader {
   }
 
   #takeAppendResponse({ hint, index }: AppendResponse, follower: Follower, line: number): void {
+    if (O.isNone(hint)) follower.shorterAppend = follower.openShorterAppend ?? follower.shorterAppend;
+    follower.openShorterAppend = null;
     if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
     follower.repeats.reset();
     follower.openRejection = 0;
@@ -276,8 +287,10 @@ class Leader {
     const link = { leader: this.id, node: id };
     if (repeats.count >= this.#min(3, 8)) {
       const isAcknowledged = prev > 0 && prev <= match;
-      const [snapshotLine, shorterLine] = [follower.shorter.InstallSnapshot, follower.shorter.Append]
-        .map(({ end, line }) => isAcknowledged && end < match && line > follower.matchedLine ? line : 0);
+      const [snapshotLine, shorterLine] = [follower.shorterSnapshot, follower.shorterAppend]
+        .map((one) =>
+          isAcknowledged && one !== null && one.end < prev && one.line > follower.matchedLine ? one.line : 0
+        );
       const hasHappened: Record<Loss, boolean> = {
         crash: this.#group.facts !== undefined && this.#group.mayRestart(id, matchLine, repeats.last),
         compaction: this.#group.compacts(id, matchLine, repeats.last),
@@ -297,7 +310,7 @@ class Leader {
         quotes: [
           [isAcknowledged ? matchLine : 0, `${node} acknowledges index ${match}`],
           [snapshotLine, `${node} gets a snapshot that ends earlier`],
-          [shorterLine, `${node} gets an append that ends earlier`],
+          [shorterLine, `${node} accepts an append that ends earlier`],
           [repeats.first, "the leader retries"],
           [repeats.last, "it retries again"],
           [openRejection, `${node} rejects the append`],
