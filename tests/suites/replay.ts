@@ -77,6 +77,7 @@ import "../replay/safety/random_runs_test.ts";
 import "../replay/safety/rules_test.ts";
 import "../replay/safety/simulated_test.ts";
 import "../replay/saved/examples_test.ts";
+import "../replay/saved/lookalikes_test.ts";
 import "../replay/saved/saved_forms_test.ts";
 import "../replay/shrink/minimize_test.ts";
 import "../replay/shrink/shrink_log_test.ts";

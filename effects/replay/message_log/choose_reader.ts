@@ -163,13 +163,15 @@ interface RecordedLines {
 
 function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   const [native, foreign] = [new LogReader(log.name, { skipsText: true }), new ForeignReader()];
-  const seen = { header: false, ownInput: log.isRotated, cluster: log.isRotated, shorthand: false };
+  const seen = { header: false, ownInput: log.isRotated, needsHeader: log.isRotated, shorthand: false };
+  let firstOutcome: string | undefined;
   const isSafe = ({ source, text }: SavedLine): boolean => {
     if (isRecordedLine(text)) {
       seen.header ||= text.endsWith('"logged"}');
       seen.ownInput ||= RECORDED_INPUT.test(text);
-      // The handwritten log of a single node has neither peers nor dates, and needs no header.
-      seen.cluster ||= source !== null || hasPeerOrDate(text);
+      firstOutcome ??= OUTCOME.test(text) ? text : undefined;
+      // The log of a single node needs no header if it begins with that node's start.
+      seen.needsHeader ||= source !== null || PEER_MESSAGE.test(text) || (text === firstOutcome && isMidRun(text));
       return true;
     }
     seen.shorthand ||= NATIVE_START.test(text.slice(0, 100)) && text.endsWith("}") && text.includes("type");
@@ -179,11 +181,20 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   };
   let hasOnlyUnrelatedText = true;
   yield* log.read((line) => hasOnlyUnrelatedText &&= isSafe(line));
-  return { hasOnlyUnrelatedText, isProgramOutput: seen.header || (seen.ownInput && seen.cluster && !seen.shorthand) };
+  return {
+    hasOnlyUnrelatedText,
+    isProgramOutput: seen.header || (seen.ownInput && seen.needsHeader && !seen.shorthand),
+  };
 }
 
-function hasPeerOrDate(step: string): boolean {
-  return /^\{"node":\d+,"at":\d{12}|"from":(\d+),"to":(?!\1,)/.test(step);
+const PEER_MESSAGE = /"from":(\d+),"to":(?!\1,)/;
+
+/** A line that shows how far its node has come: a state, or a report about a write or an apply. */
+const OUTCOME = /"state":\{|"type":"(?:Persisted|Applied|\w+Response)"/;
+
+/** Whether a program has logged this outcome, which cannot be the first of a new node. */
+function isMidRun(outcome: string): boolean {
+  return /^\{"node":\d+,"at":\d{12}/.test(outcome) && !/"state":\{|VoteResponse".*"term":1,|"index":1\b/.test(outcome);
 }
 
 /** Only the messages between peers are read then, so a native log gets a much weaker check. */

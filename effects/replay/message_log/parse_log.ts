@@ -1,9 +1,10 @@
 // Gives the lines of one saved log to its reader, and keeps the events in a packed form.
+import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { entryOf } from "../common/entry_of.ts";
 import type { ReaderChoice } from "./choose_reader.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";
-import { type EventReader, type Events, type Interruption, type NodeNames, unreadable } from "./log_event.ts";
+import { type EventReader, type Events, type Interruption, type NodeNames, unreadable, writerOf } from "./log_event.ts";
 import { MessageStore } from "./message_store.ts";
 import { isRecordedLine } from "./native/log_line.ts";
 import { LogReader } from "./native/log_reader.ts";
@@ -46,13 +47,13 @@ export function* parseForeign(
   const reader = new ForeignReader(names, termOffset);
   const [output, packer] = [new TestReader(reader, names), new EventPacker()];
   const losses: Interruption[] = [];
-  const sources = new Set<string | null>();
+  const sources = new SourceTracker();
   const lines = yield* log.read((saved) => {
     const { interruption, line, text } = saved;
     if (interruption === undefined) {
       const events = output.take(text, saved);
       for (const event of events) packer.push(event);
-      if (events.some(({ node }) => node !== 0)) sources.add(saved.source);
+      for (const event of events) if (event.node !== 0) sources.add(writerOf(event), saved.source);
     } else if (interruption.isCertain) {
       losses.push(interruption);
       packer.push(unreadable(line));
@@ -61,7 +62,26 @@ export function* parseForeign(
   });
   for (const event of reader.finish()) packer.push(event);
   output.finish();
-  return { log, choice, reader, output, events: packer.events, lines, losses, isInterleaved: sources.size > 1 };
+  return { log, choice, reader, output, events: packer.events, lines, losses, isInterleaved: sources.areProcesses };
+}
+
+/** Decides whether the prefixes of a log name processes. A logger's level or thread can look like a container's name. */
+class SourceTracker {
+  /** By node, in the order in which they first wrote its lines. */
+  readonly #sources = new Map<NodeId, (string | null)[]>();
+  #hasReturned = false;
+
+  /** A node may restart in another process, but it never returns to an earlier one. */
+  get areProcesses(): boolean {
+    return !this.#hasReturned && new Set([...this.#sources.values()].flat()).size > 1;
+  }
+
+  add(node: NodeId, source: string | null): void {
+    const own = entryOf(this.#sources, node, () => []);
+    if (this.#hasReturned || own.at(-1) === source) return;
+    this.#hasReturned = own.includes(source);
+    own.push(source);
+  }
 }
 
 /** The lines of one process, and the positions of their events among those of the log. */

@@ -25,6 +25,7 @@ interface Candidate extends Generation {
 /** The files that were rotated from one, the oldest first. */
 type Rotation = readonly Candidate[];
 
+const UNREADABLE = "it cannot be opened. Check its permissions";
 const EARLIER_RUN = "its nodes begin anew in a later file, so it seems to be from an earlier run";
 const OTHER_LOG = "it is in another format, or from another run. Replay it separately";
 
@@ -64,7 +65,7 @@ async function opened(files: readonly Generation[]): Promise<Rotation> {
   const candidates: Candidate[] = [];
   for (const one of files) {
     const { name } = one;
-    const obstacle = describeOtherCompression(await readFirstBytes(name, 8));
+    const obstacle = await readFirstBytes(name, 8).then(describeOtherCompression, () => UNREADABLE);
     const source = { name, open: () => readFileLines(name, MAX_OPENING_CHARS) };
     const log = new SavedLog([{ file: 0, name }], MAX_OPENING_CHARS);
     const opening = obstacle === null ? await runPasses(openingOf(log), [source]) : NOT_OPENED;
@@ -107,6 +108,8 @@ function currentRunIn(
   // Only the logs of `recordLog` are joined.
   if (chosen.some((one) => isCurrentRun(one) && !one.opening.isRecorded)) return chosen;
   for (const { files } of stretches.filter((one) => !isKept(one)).sort((a, b) => a.age - b.age)) {
+    // Beside `*.jsonl` logs, a file with another name is usually a copy, or is from another run.
+    if (isExclusive && !files[0].original.endsWith(".jsonl")) continue;
     const nodes = files.flatMap(({ opening }) => opening.nodes);
     if (nodes.length > 0 && !nodes.some((node) => finished.has(node))) choose(files);
   }

@@ -9,6 +9,8 @@ export interface Generation extends LogPart {
   readonly number: number | null;
   /** Empty unless the name has a date. */
   readonly date: string;
+  /** The name that it had before it was rotated, without its directory. */
+  readonly original: string;
 }
 
 const COMPRESSED = /\.(?:gz|bz2|xz|zst|lz4|zip)$/;
@@ -55,11 +57,10 @@ function splitPath(name: string): { readonly directory: string; readonly base: s
   return { directory: name.slice(0, start).replace(/^\.[\\/]/, ""), base: name.slice(start).replace(COMPRESSED, "") };
 }
 
-/** `original` is the name that the file had before it was rotated, without its directory. */
 function parseName(
   name: string,
   exists: (base: string) => boolean,
-): Pick<Generation, "date" | "number"> & { readonly directory: string; readonly original: string } {
+): Pick<Generation, "date" | "number" | "original"> & { readonly directory: string } {
   const { base, directory } = splitPath(name);
   const other = OTHER_STAMP.exec(base)?.groups;
   const stamp = other && exists(other.stem + (other.extension ?? ""))

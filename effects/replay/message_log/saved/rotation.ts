@@ -10,6 +10,7 @@ import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { resolveRpcs } from "../foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../hints/hint.ts";
 import { type Events, type LogEvent, messageOf, NodeNames, writerOf } from "../log_event.ts";
+import { LogReader } from "../native/log_reader.ts";
 import { EventPacker } from "../packed_events.ts";
 import { writersOf } from "../sections.ts";
 import { splitRuns } from "../split_runs.ts";
@@ -50,9 +51,43 @@ export function* findLogs(names: readonly string[], maxLineChars?: number): Pass
     for (const one of generations.length > 1 ? generations : []) {
       candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
     }
-    chains.push(...generations.length > 1 ? yield* chainsOf(inOrder(candidates), logOf, doubts) : [generations]);
+    const ordered = yield* withHandwritten(inOrder(candidates), logOf);
+    chains.push(...generations.length > 1 ? yield* chainsOf(ordered, logOf, doubts) : [generations]);
   }
   return { logs: splitWithPeers(chains).map(logOf).sort((a, b) => a.index - b.index), doubts };
+}
+
+/**
+ * A handwritten log continues no file, whatever its name is. A part of a recorded log may pass for one by itself, so
+ * files that begin with a step count only if all of them do.
+ */
+function* withHandwritten(
+  candidates: readonly Candidate[],
+  logOf: (parts: readonly LogPart[]) => SavedLog,
+): Passes<readonly Candidate[]> {
+  const handwritten = new Set<Candidate>();
+  for (const one of candidates) if (yield* isHandwritten(logOf([one]))) handwritten.add(one);
+  return candidates.map((one) =>
+    handwritten.has(one) && (one.opening.kind !== "steps" || handwritten.size === candidates.length)
+      ? { ...one, opening: { ...one.opening, kind: "header", nodes: [] } }
+      : one
+  );
+}
+
+/** Whether a file is a whole native log that `recordLog` did not write. It has a header, or only a single node. */
+function* isHandwritten(log: SavedLog): Passes<boolean> {
+  const reader = new LogReader(log.name);
+  let mayBe = true;
+  yield* log.read((line) => {
+    const events = O.toNullable(O.tryCatch(() => reader.take(line.text, line)));
+    return mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
+      (reader.headers.length > 0 || !events.some(isHostReport));
+  });
+  return mayBe && reader.messages > 0;
+}
+
+function isHostReport({ happened }: LogEvent): boolean {
+  return "message" in happened && ["Persisted", "Applied"].includes(happened.message.type);
 }
 
 /** The files of one node may not show that a new run has begun, while those of another node do. */

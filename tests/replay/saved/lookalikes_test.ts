@@ -1,0 +1,83 @@
+/** Files that only resemble a saved form. Each must be read as release 0.10.0 reads it. */
+import { assertEquals } from "@std/assert";
+import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
+import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
+import { Processes } from "../message_log/processes.ts";
+
+const linesOf = (...values: readonly object[]) => values.map((value) => JSON.stringify(value));
+
+landingTest("numbered handwritten logs are not the parts of a rotated one", async () => {
+  const logs = [
+    linesOf({ nodes: [1, 2, 3] }, { node: 1, type: "Campaign" }),
+    ["# an election", "{", '"nodes": [1, 2, 3]', "}", ...linesOf({ node: 1, message: { type: "Campaign" } })],
+    linesOf({ type: "Campaign" }, { type: "Tick", count: 3 }),
+    linesOf({ node: 1, message: { type: "Campaign" } }, { node: 1, message: { type: "Tick", random: 0.5 } }),
+  ];
+  for (const lines of logs) {
+    for (const names of [["case.2.jsonl", "case.jsonl"], ["case.jsonl.1", "case.jsonl.2"]]) {
+      const replayed = await replayLogs(names.map((name) => ({ name, open: () => [lines] })));
+      assertEquals(replayed.map(({ report }) => report.file), names);
+    }
+  }
+});
+
+Deno.test("the dated log of a single node needs no header", () => {
+  const line = (fields: object) => JSON.stringify({ node: 1, at: Date.UTC(2026, 0), ...fields });
+  const ticks = Array(30).fill(line({ message: { type: "Tick", random: 0.5 } }));
+  for (const [lines, term] of [[ticks, 1], [[line({ state: { term: 3 } }), ...ticks], 4]] as const) {
+    const node = right(foldLog(lines)).get(1);
+    assertEquals([node?.role, node?.term], ["leader", term]);
+  }
+});
+
+Deno.test("a logger's levels are not taken for containers whose lines may be out of order", () => {
+  const header = (from: number, to: number) => ({ from, to, term: 1 });
+  const vote = (to: number) => ({
+    type: "RequestVote",
+    ...header(1, to),
+    candidateId: 1,
+    lastLogIndex: 0,
+    lastLogTerm: 0,
+  });
+  const append = { type: "AppendEntries", leaderId: 1, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 };
+  const lines = linesOf(
+    vote(2),
+    vote(3),
+    { ...append, ...header(1, 2) },
+    { ...append, ...header(1, 3) },
+    { type: "RequestVoteResponse", ...header(2, 1), voteGranted: true },
+  ).map((line, i) => `${i < 2 ? "DEBUG" : "INFO"} | ${line}`);
+  const { violations } = right(checkLog(["raftfold: voters 1 2 3", ...lines, lines[0]]));
+  assertEquals(violations.map(({ rule }) => rule), ["leader-without-majority"]);
+});
+
+/** A directory with one run, whose node 1 has restarted into a second file. */
+function restartedRun(): string {
+  const cluster = new Processes().lead(1, "a");
+  cluster.restart(1, "second");
+  cluster.lead(1, "b");
+  const folder = tempDirectory();
+  for (const [name, text] of cluster.files) {
+    const saved = name === "second" ? "n1.jsonl" : name === "n1" ? "n1.jsonl.1" : `${name}.jsonl`;
+    Deno.writeTextFileSync(`${folder}/${saved}`, text);
+  }
+  return folder;
+}
+
+landingTest("a copy beside the logs of a run is not read", async () => {
+  const folder = restartedRun();
+  for (const copy of ["n1.jsonl.bak", "failure.log"]) Deno.copyFileSync(`${folder}/n1.jsonl`, `${folder}/${copy}`);
+  const { out } = await run("replay", "--json", folder);
+  assertEquals(JSON.parse(out).recordings.map(({ joined }: { joined: string[] }) => joined.length), [4]);
+  assertEquals((await run("explain", folder)).code, 0);
+});
+
+landingTest("another program's file that cannot be opened does not stop the check of a directory", async () => {
+  const folder = restartedRun();
+  Deno.writeTextFileSync(`${folder}/other.log`, "started\n", { mode: 0o200 });
+  for (const command of ["replay", "explain"]) assertEquals((await run(command, folder)).code, 0);
+});
