@@ -259,6 +259,8 @@ interface FoldedLog {
   readonly receivers: string;
   /** The kinds of the hints that name a broken rule of the contract for hosts. */
   readonly hostHints: readonly string[];
+  /** Whether its files have lost lines. */
+  readonly hasLosses: boolean;
 }
 
 /** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
@@ -308,7 +310,10 @@ function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
       ...rules.size > 0 ? [`the run breaks ${listInWords([...rules])}`] : [],
       ...objections > 0 ? [`the reducer objects to ${many(objections, "input")}`] : [],
     ],
-    omissions: logs.flatMap(({ report }) => report.incompleteBecause ?? []),
+    // Lost lines are the usual reason why other files are checked apart.
+    omissions: logs.toSorted((a, b) => Number(b.hasLosses) - Number(a.hasLosses)).flatMap(({ report }) =>
+      report.incompleteBecause ?? []
+    ),
     hostHints: logs.flatMap(({ hostHints }) => hostHints),
     success: `No safety rule is broken in ${many(messages, "message")}.`,
   };
@@ -368,7 +373,7 @@ async function foldFiles(
       },
     };
   }, { step, onProgress, maxPayloadBytes });
-  return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, names } }, i) => {
+  return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, losses, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration
       ? new Set(
@@ -384,7 +389,8 @@ async function foldFiles(
       ? many(sorted.length, "node")
       : names.inText(nodesInWords(sorted));
     const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
-    return { name: report.file, isRecorded, joining, story: folds[i].story, report, nodes, receivers, hostHints };
+    const [{ story }, hasLosses] = [folds[i], losses.length > 0];
+    return { name: report.file, hasLosses, isRecorded, joining, story, report, nodes, receivers, hostHints };
   });
 }
 

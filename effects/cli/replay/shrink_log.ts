@@ -120,7 +120,7 @@ async function search(target: Target, tries: Tries): Promise<SearchResult> {
   if (lines !== null) return { shrunk: [{ lines }], isExcerpt: false, tries };
   const files: LogFile[] = [];
   for (const name of target.findings.story.joining.files) {
-    const batches = await Array.fromAsync(readFileLines(name, MAX_LINE_CHARS));
+    const batches = await Array.fromAsync(readFileLines(name, { longest: MAX_LINE_CHARS }));
     files.push({ name, lines: batches.flat() });
   }
   return { shrunk: await shrinkToExcerpt(target, files, tries), isExcerpt: true, tries };

@@ -44,7 +44,7 @@ import { mayBeVoter } from "./statements.ts";
 export interface ParsedLog extends
   Pick<
     GroupOptions,
-    "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "linesToSeam" | "names" | "native"
+    "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "names" | "native"
   > {
   readonly name: string;
   readonly events: Events;

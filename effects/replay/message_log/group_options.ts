@@ -61,8 +61,6 @@ export interface GroupOptions extends ReplayHooks {
   } | null;
   readonly names: NodeNames;
   readonly describeLine: (line: number, word?: string) => string;
-  /** In a log of `recordLog`, the distance from a line to the next place in its file at which lines may be lost. */
-  readonly linesToSeam: (line: number) => number;
 }
 
 export interface GroupViolation extends FoundViolation {

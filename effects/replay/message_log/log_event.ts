@@ -32,6 +32,8 @@ export interface LineOrigin {
   readonly source: string | null;
   /** The time in milliseconds, if a collector's record gives it. */
   readonly at: number | null;
+  /** Whether it has passed a collector that may drop lines without a trace. */
+  readonly isRelayed?: boolean;
 }
 
 /**

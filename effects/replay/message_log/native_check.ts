@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { hasObjection, missesLostReport } from "./join/holes.ts";
+import { hasObjection } from "./join/holes.ts";
 import { changesMembership } from "../checks/safety/check_message.ts";
 import { ElectionReview } from "../checks/safety/election_review.ts";
 import { castVote } from "../checks/safety/elections.ts";
@@ -75,26 +75,12 @@ export class NativeCheck extends RuleCheck {
     if (this.options.unfolded !== undefined) this.#checkUnfolded(this.options.unfolded);
     if (violations.length === 0) this.#reducerCheck.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
-    if (!this.#reducerCheck.hasWrongStart) this.#finishHostCheck();
+    if (!this.#reducerCheck.hasWrongStart) this.hostHints = this.#hostCheck?.finish() ?? [];
     super.finish(applied);
     if (this.#unexplained === null || this.#reducerCheck.hasWrongStart) return;
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.report(unsentMessageViolation(message, line));
     this.violations.sort((a, b) => a.line - b.line);
-  }
-
-  #finishHostCheck(): void {
-    const { describeLine, linesToSeam } = this.options;
-    const hints = this.#hostCheck?.finish() ?? [];
-    this.hostHints = hints.filter((hint) => !missesLostReport(hint, linesToSeam));
-    for (const { evidence: [{ line }], kind, message } of hints.filter((hint) => !this.hostHints.includes(hint))) {
-      this.omit(
-        `Lines may be lost in the rotation after ${
-          describeLine(line)
-        }, as copytruncate can cause. Otherwise the host ` +
-          `would get the hint ${kind}: ${message}. If none is lost, concatenate the files.`,
-      );
-    }
   }
 
   /** The order of concurrent events in a joined run is arbitrary, so a proof may be complete only at its end. */

@@ -6,7 +6,8 @@ import type { ParsedLog } from "./check_log.ts";
 import { describeCut } from "./choose_reader.ts";
 import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { FORMATS, LINE_TO_ADD } from "./formats.ts";
-import type { Hole } from "./join/join_logs.ts";
+import type { GroupResult } from "./group_options.ts";
+import type { Hole } from "./join/holes.ts";
 import { isUnreadable } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { ParsedFile } from "./parse_log.ts";
@@ -20,13 +21,31 @@ type DescribePlace = (place: { readonly file: string; readonly line: number }) =
 
 /** Says where the saved files have lost lines. */
 export function describeLosses(files: readonly ParsedFile[], holes: readonly Hole[]): readonly string[] {
-  const ofHoles = holes.map(({ cause, file, line }) => {
-    const place = files.find(({ log }) => log.index === file)?.log.describe(line);
-    return `Lines seem to be lost before ${place}, where ${cause}: later steps do not follow from the earlier ones. ` +
-      `Up to the next header, they are checked ${ONLY_MESSAGES}. copytruncate can lose lines. ` +
-      "If none is lost, concatenate the files.";
+  const ofHoles = holes.map(({ end, file, line, seam, symptom }) => {
+    const describe = (line: number): string | undefined =>
+      files.find(({ log }) => log.index === file)?.log.describe(line);
+    const [suspicion, remedy] = seam.isEverywhere
+      ? [`The log has passed ${seam.cause}.`, "save the lines of each node in a file of its own, without prefixes"]
+      : [`At ${describe(seam.line)}, ${seam.cause}, and copytruncate can lose lines.`, "concatenate the files"];
+    return `Lines seem to be lost or repeated before ${describe(line)}: ${symptom}. ${suspicion} ` +
+      `From ${describe(end.line)} to the next header, the steps are checked ${ONLY_MESSAGES}. ` +
+      `A mistake of the host can look the same. If the log is intact, ${remedy}.`;
   });
   return [...new Set([...files.flatMap(describeMissingHeader), ...files.flatMap(describeInterruptions), ...ofHoles])];
+}
+
+/** The hints that a missing or repeated report of the host can cause. */
+const REPORT_HINTS: readonly string[] = ["host-rule-2", "host-rule-3", "host-rule-4", "host-rule-5", "host-rule-7"];
+
+/** Says if a log of `recordLog` that was damaged without a trace could have the same results. */
+export function describeLookalikes(results: readonly GroupResult[]): readonly Note[] {
+  const hasLookalike = results.some(({ hasObjection, hostHints, violations }) =>
+    hasObjection || hostHints.some(({ kind }) => REPORT_HINTS.includes(kind)) ||
+    violations.some(({ rule }) => rule === "contradicts-reducer" || rule === "invariant")
+  );
+  const text = "This report assumes that the log has every step once. " +
+    "Lines that were lost or repeated can look the same as a mistake of the host.";
+  return hasLookalike ? [{ text }] : [];
 }
 
 function describeInterruptions({ choice, log, losses }: ParsedFile): readonly string[] {
@@ -39,14 +58,17 @@ function describeInterruptions({ choice, log, losses }: ParsedFile): readonly st
 
 function describeMissingHeader({ log, reader }: ParsedFile): readonly string[] {
   if (!(reader instanceof LogReader) || !reader.skipsText) return [];
-  const { firstMessageLine, headers: [header], lacksHeader } = reader;
+  const { firstMessageLine, headers: [header], interruptions, lacksHeader } = reader;
   if (firstMessageLine === 0 || firstMessageLine >= (header?.line ?? Infinity)) return [];
   const effect = lacksHeader
     ? `No header remains, so its steps are checked ${ONLY_MESSAGES}.`
     : `The steps are replayed from ${log.describe(header.line)} on.`;
+  const fact = `No header of recordLog precedes ${log.describe(firstMessageLine)}`;
+  const loss = interruptions.find(({ isCertain, line }) => isCertain && line < firstMessageLine);
   return [
-    `No header of recordLog precedes ${log.describe(firstMessageLine)}, so the oldest part of that log is missing. ` +
-    `${effect} If it was rotated, pass its directory or all its files.`,
+    loss === undefined
+      ? `${fact}, so the oldest part of that log is missing. ${effect} If it was rotated, pass its directory or all its files.`
+      : `At ${log.describe(loss.line)}, ${loss.cause}. ${fact}, so it may have been there. ${effect}`,
   ];
 }
 

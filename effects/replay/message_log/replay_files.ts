@@ -19,7 +19,7 @@ import type { Node } from "./native/node.ts";
 import { citedLines, collectFindings, type Findings, type Note } from "./findings.ts";
 import { type LogReport, reportOf } from "./report.ts";
 import type { ParsedFile } from "./parse_log.ts";
-import { describeLosses, describeReading } from "./reading_notes.ts";
+import { describeLookalikes, describeLosses, describeReading } from "./reading_notes.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
 import { type FilledSection, fillSections } from "./sections.ts";
 
@@ -143,7 +143,6 @@ export function* replayFiles(
     gap: isExcerpts ? { kind: "noHeader" } : gaps.at(0) ?? (gap === null ? null : { kind: gap }),
     exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, describeLine, sections },
-    linesToSeam: (line) => linesToSeam(files, placeOf(line)),
     isReordered: hasSeveral || merged !== null,
     isInterleaved: files[0].isInterleaved,
     tests: selectTests(
@@ -178,6 +177,7 @@ export function* replayFiles(
       ...[...termNotes, ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [], ...notes].map((text) => ({ text })),
       ...losses.map((text) => ({ text, isOmission: true, namesFile: true })),
       ...describeReading(files, log, describePlace),
+      ...native?.isRecorded ? describeLookalikes(checked.groups.map(({ result }) => result)) : [],
       ...describeIndexBase(base).map((text) => ({ text })),
     ],
   });
@@ -193,13 +193,6 @@ export function* replayFiles(
     isRecorded: native?.isRecorded ?? false,
     nodes: checked.nodes,
   };
-}
-
-function linesToSeam(files: readonly ParsedFile[], { file, line }: ReturnType<CombinedFiles["placeOf"]>): number {
-  const seams = files.flatMap(({ log, reader }) =>
-    log.index === file && reader instanceof LogReader ? reader.interruptions : []
-  );
-  return seams.reduce((min, seam) => seam.line > line ? Math.min(min, seam.line - line) : min, Infinity);
 }
 
 /** Fetches the text of the lines that a report quotes. */

@@ -15,7 +15,7 @@ import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import { patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { logsBesideRecordings, logsInFolder } from "./folder_logs.ts";
+import { logsBesideRecordings, logsInFolder, MAX_LOG_DEPTH } from "./folder_logs.ts";
 import { expandPatterns } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
@@ -167,7 +167,8 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
   }
   return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
     "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
-    "(in <data>/<node>/recording, unless --no-view is given). No log file in it has Raft messages either.";
+    "(in <data>/<node>/recording, unless --no-view is given). " +
+    `No log file in it has Raft messages either, down to ${MAX_LOG_DEPTH} levels of subdirectories.`;
 }
 
 /** Finds directories with recordings near a path that does not exist. */

@@ -5,6 +5,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
+import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import { type Opening, openingOf } from "../message_log/saved/opening.ts";
 import { runPasses, SavedLog } from "../message_log/saved/saved_log.ts";
@@ -29,6 +30,9 @@ const UNREADABLE = "it cannot be opened. Check its permissions";
 const EARLIER_RUN = "its nodes begin anew in a later file, so it seems to be from an earlier run";
 const OTHER_LOG = "it is in another format, or from another run. Replay it separately";
 
+/** Kubernetes has `POD/CONTAINER/0.log`. That level is searched only if the others have no log. */
+export const MAX_LOG_DEPTH = 2;
+
 const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null };
 
 /** `nativeLogs` are the files `*.jsonl` in `folder` that begin with a header. */
@@ -36,9 +40,12 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const directory = folder.replace(/[\\/]+$/, "");
   const native = new Set(nativeLogs);
   const isOwn = ({ name }: Generation): boolean => !name.includes("/", directory.length + 1);
-  const rotations: Rotation[] = [];
-  for (const group of rotationsIn(await logNamesIn(directory, 1).catch(() => []))) {
-    if (native.size === 0 || group.some(isOwn)) rotations.push(await opened(group));
+  let rotations: Rotation[] = [];
+  for (let depth = 1; depth <= (native.size > 0 ? 1 : MAX_LOG_DEPTH) && !rotations.flat().some(hasMessages); depth++) {
+    rotations = [];
+    for (const group of rotationsIn(await logNamesIn(directory, depth).catch(() => []))) {
+      if (native.size === 0 || group.some(isOwn)) rotations.push(await opened(group));
+    }
   }
   const isCurrentRun = (one: Candidate): boolean =>
     native.has(one.name) ||
@@ -66,7 +73,7 @@ async function opened(files: readonly Generation[]): Promise<Rotation> {
   for (const one of files) {
     const { name } = one;
     const obstacle = await readFirstBytes(name, 8).then(describeOtherCompression, () => UNREADABLE);
-    const source = { name, open: () => readFileLines(name, MAX_OPENING_CHARS) };
+    const source = { name, open: (decoding: TextLinesOptions) => readFileLines(name, decoding) };
     const log = new SavedLog([{ file: 0, name }], MAX_OPENING_CHARS);
     const opening = obstacle === null ? await runPasses(openingOf(log), [source]) : NOT_OPENED;
     candidates.push({ ...one, opening, obstacle });

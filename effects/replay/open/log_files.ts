@@ -4,7 +4,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
-import { decodeLines, TextLines } from "../../runtime/input/text_lines.ts";
+import { decodeLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { LineRestorer } from "../message_log/saved/restore_lines.ts";
 import { contentHead } from "./file_kind.ts";
 
@@ -65,7 +65,7 @@ async function matchesOf(path: string): Promise<readonly string[]> {
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
   const restored: string[] = [];
   const restorer = new LineRestorer(({ prefix, text }) => restored.push(prefix + text), Infinity);
-  for await (const lines of readFileLines(path, MAX_LINE_CHARS)) {
+  for await (const lines of readFileLines(path, { escapesBytes: true, longest: MAX_LINE_CHARS })) {
     for (const line of lines) restorer.push(line);
     yield restored.splice(0);
   }
@@ -74,8 +74,8 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
 }
 
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
-export async function* readFileLines(path: string, longest: number): AsyncGenerator<readonly string[]> {
-  const text = new TextLines({ fatal: false, longest });
+export async function* readFileLines(path: string, options: TextLinesOptions): AsyncGenerator<readonly string[]> {
+  const text = new TextLines({ ...options, fatal: false });
   const head = await readFirstBytes(path);
   try {
     for await (const chunk of readChunks(path, head)) yield text.push(chunk);

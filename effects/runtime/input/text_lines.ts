@@ -1,11 +1,9 @@
 // Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
 // Also runs in browsers.
-import { MixedDecoder } from "./text_decoder.ts";
+import { type DecodingOptions, MixedDecoder } from "./text_decoder.ts";
 
 /** Options for input that may be corrupt. */
-export interface TextLinesOptions {
-  /** Whether invalid byte sequences throw. Default: true. */
-  readonly fatal?: boolean;
+export interface TextLinesOptions extends DecodingOptions {
   /** A line that spans chunks is truncated to this many characters. Default: unlimited. */
   readonly longest?: number;
   /** Whether a file without bytes has no lines, instead of being an error. Default: false. */
@@ -21,8 +19,8 @@ export class TextLines {
   /** The carriage returns after it. The next chunk may start with the LF of a CRLF. */
   #returns = "";
 
-  constructor({ fatal = true, longest = Infinity }: TextLinesOptions = {}) {
-    this.#decoder = new MixedDecoder(fatal);
+  constructor({ longest = Infinity, ...decoding }: TextLinesOptions = {}) {
+    this.#decoder = new MixedDecoder(decoding);
     this.#longest = longest;
   }
 

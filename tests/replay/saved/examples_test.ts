@@ -135,10 +135,52 @@ Deno.test("the lines that copytruncate loses blame nobody", async () => {
   const lost = n1.findLastIndex((line) => line.includes("Propose"));
   assertMatch(
     await checkAll({ "n1.1": n1.slice(0, lost), n1: n1.slice(lost + 1), n2, n3 }),
-    /^incomplete Lines seem to be lost before n1:1, where the log was rotated/,
+    /^incomplete Lines seem to be lost or repeated before n1:1: .* At n1:1, the log was rotated/,
   );
   const kv = [...elect(1, 1, [0, 0], [2, 3]), ...elect(2, 2, [1, 1], [1, 3])];
   assertMatch(await checkAll({ "kv.log.1": kv.slice(0, 7), "kv.log": kv.slice(9) }), /^incomplete Lines may be lost/);
+});
+
+Deno.test("a hole is named by the line that shows it, and by the rotation before that", async () => {
+  const { n1, n2, n3 } = CORRECT;
+  const lost = n1.findLastIndex((line) => line.includes("Propose"));
+  const rotated = { "n1.2": n1.slice(0, 3), "n1.1": n1.slice(3, lost - 2), n1: n1.toSpliced(lost, 1).slice(lost - 2) };
+  assertMatch(
+    await checkAll({ ...rotated, n2, n3 }),
+    /^incomplete Lines seem to be lost or repeated before n1:3: .* At n1:1,/,
+  );
+});
+
+Deno.test("a plain file that lacks a line fails, and the report says that it may", () => {
+  const lines = concatenation("a", "b");
+  const report = right(checkLog(lines.toSpliced(lines.findIndex((line) => line.includes("Propose")), 1)));
+  assertEquals(report.verdict, "failed");
+  assertStringIncludes(report.notes.join(), "Lines that were lost or repeated can look the same");
+});
+
+Deno.test("a collector excuses a missing report, unless every node lacks it", () => {
+  const cluster = new Processes().lead(1, "a");
+  for (const id of [1, 2, 3]) cluster.give(id, { type: "Applied", index: 2 });
+  const withoutReportsOf = (...names: readonly string[]): Lines =>
+    Object.entries(linesOf(cluster.files)).flatMap(([name, lines]) =>
+      lines.filter((line) => !names.includes(name) || !line.includes("Persisted")).map((line) => `${name}-1  | ${line}`)
+    );
+  assertEquals(check(withoutReportsOf()), "passed");
+  assertMatch(check(withoutReportsOf("n2")), /^incomplete .*node 2 gets Applied .* passed a collector/);
+  assertMatch(check(withoutReportsOf("n1", "n2", "n3")), /^failed invariant/);
+});
+
+Deno.test("a header that a collector has left out is not blamed on a rotation", () => {
+  const records = concatenation("a").map((line, i) => journalRecord(i === 0 ? null : line, i, 1));
+  assertMatch(check(records), /^incomplete At log:1, journalctl has left out a line(?!.*oldest part)/);
+});
+
+Deno.test("the mixed lines of several processes get the advice to separate them", () => {
+  const cluster = new Processes().lead(1, "a");
+  cluster.restart(2, "n2");
+  const { n1, n2 } = linesOf(cluster.give(2, { type: "Tick", random: 0.5 }).files);
+  const result = checkLog([...n1.slice(0, -1), ...n2, ...n1.slice(-1)]);
+  assertStringIncludes(E.isLeft(result) ? result.left.message : "", "The lines of several processes seem to be mixed");
 });
 
 Deno.test("without any header, the files of a run still prove a double vote", async () => {

@@ -235,7 +235,7 @@ class CausalMerge {
       this.#advance(readiness === WAITING ? this.#breakDeadlock() : next);
       if (this.#turn % EVENTS_PER_CALL === 0) onMerged(EVENTS_PER_CALL);
     }
-    if (this.#holes !== null) this.#agreement.holes = this.#holes.found;
+    if (this.#holes !== null) this.#agreement.holes = this.#holes.finish();
     return this.#agreement;
   }
 
@@ -313,6 +313,7 @@ class CausalMerge {
     const { after, copies, event, message, sends, step } = cursor.pending[0];
     const isUnconfirmed = message !== null && copies !== null && this.#deliver(message, copies);
     const isSenderKnown = message !== null && this.#senders.has(message.from);
+    if ("state" in event.happened) this.#holes?.started(cursor.log, cursor.position, event.happened.state);
     if (step !== undefined) this.#holes?.stepped(cursor.log, cursor.position, step, isSenderKnown);
     this.#order.push(cursor.log, cursor.position++, isUnconfirmed);
     cursor.pending.shift();
@@ -343,7 +344,7 @@ class CausalMerge {
     }
     if (hasSnapshot(sender, message)) return false;
     const mayBeLost = this.#mayBeLost(message);
-    if (isCompared(message) && !this.#isAltered(message)) this.#holes?.neverSent(message.from, mayBeLost);
+    if (isCompared(message)) this.#holes?.neverSent(message.from, mayBeLost, this.#isAltered(message));
     if (isCompared(message) && !mayBeLost) agreement.contradicted++;
     return mayBeLost;
   }

@@ -5,10 +5,10 @@ import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { LazyList } from "../../common/lazy_list.ts";
-import { type Events, type Interruption, peerMessageOf } from "../log_event.ts";
+import { type Events, peerMessageOf } from "../log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
-import type { Holes } from "./holes.ts";
+import type { Hole, Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
 import { Outline, outlinesOf } from "./outline.ts";
 import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "./process_log.ts";
@@ -25,10 +25,6 @@ export interface JoinedFiles {
   readonly holes: readonly Hole[];
   /** The number of messages in excerpts that may belong to another run. */
   readonly uncheckedMessages: number;
-}
-
-export interface Hole extends Interruption {
-  readonly file: number;
 }
 
 export interface MergedFiles {
@@ -104,11 +100,11 @@ function findIntactRuns(
     const { found, runs } = findRuns(logs, hooks);
     if (found.size === 0) return { runs, excerpts, holes };
     logs = logs.flatMap((log) => {
-      const seam = found.get(log);
-      if (seam === undefined) return [log];
-      const parts = truncatedAt(log, seam);
+      const hole = found.get(log);
+      if (hole === undefined) return [log];
+      const parts = truncatedAt(log, hole.end.position);
       excerpts.push(...parts.excerpts);
-      holes.push({ ...seam, file: log.file });
+      holes.push(hole);
       return parts.logs;
     });
   }

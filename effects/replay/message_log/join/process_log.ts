@@ -27,6 +27,8 @@ export interface ProcessLog {
 export interface Seam extends Interruption {
   /** The position of the first event after it. */
   readonly position: number;
+  /** Whether lines may also be lost at any later place. */
+  readonly isEverywhere?: boolean;
 }
 
 /** Steps whose nodes are in unknown states, because their header or some steps before them are missing. */
@@ -55,7 +57,7 @@ export const EVENTS_PER_CALL = 4_096;
 export function processLogsOf(
   file: number,
   events: Events,
-  { headers, interruptions }: Pick<LogReader, "headers" | "interruptions">,
+  { headers, interruptions, isRelayed }: Pick<LogReader, "headers" | "interruptions" | "isRelayed">,
 ): ProcessLogs {
   const countBefore = (some: Events, line: number): number => countUpTo(some.length, (i) => some.get(i).line, line - 1);
   const positions = headers.map(({ line, states }) => {
@@ -75,12 +77,16 @@ export function processLogsOf(
     const isUsed = (event: LogEvent): boolean => starts.get(event.node) === stateOf(event);
     const statements = opening.slice(0, i === 0 && !hasExcerpt ? opening.length : 0);
     const own = LazyList.concat([statements, header.filter(isUsed), events.slice(end, positions[i + 1])]);
-    const seams = interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
-      .map((one) => ({ ...one, position: countBefore(own, one.line) })).filter(({ position }) => position < own.length);
+    const relay = { line, cause: "a collector, which may drop lines", isCertain: false, isEverywhere: true };
+    const seams: readonly Seam[] = [
+      ...isRelayed ? [{ ...relay, position: countBefore(own, line + 1) }] : [],
+      ...interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
+        .map((one) => ({ ...one, position: countBefore(own, one.line) })),
+    ].filter(({ position }) => position < own.length);
     const log = { file, starts, events: own, implied: [...header].filter(({ node }) => !starts.has(node)), seams };
     const loss = seams.find(({ isCertain }) => isCertain);
     if (loss === undefined) return [log];
-    const parts = truncatedAt(log, loss);
+    const parts = truncatedAt(log, loss.position);
     excerpts.push(...parts.excerpts);
     return parts.logs;
   });
@@ -88,7 +94,7 @@ export function processLogsOf(
 }
 
 /** Ends a log where it has lost lines. It then resembles that of a process that was killed there. */
-export function truncatedAt(log: ProcessLog, { position }: Seam): ProcessLogs {
+export function truncatedAt(log: ProcessLog, position: number): ProcessLogs {
   const events = log.events.slice(0, position);
   const states = new Set(events.map(stateOf));
   const starts = new Map([...log.starts].filter(([, start]) => states.has(start)));

@@ -98,6 +98,8 @@ export class LogReader implements EventReader {
   readonly halfLines: number[] = [];
   /** The places at which lines may be missing. */
   readonly interruptions: Interruption[] = [];
+  /** Whether a collector may have dropped lines anywhere. */
+  isRelayed = false;
   readonly #locate: NonNullable<LogReaderOptions["locate"]>;
   readonly #isStrict: boolean;
   readonly skipsText: boolean;
@@ -157,6 +159,7 @@ export class LogReader implements EventReader {
       if (text.trim() !== "") this.skippedLines++;
       return [];
     }
+    this.isRelayed ||= origin?.isRelayed === true;
     const objects = this.#objectsIn(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
@@ -334,9 +337,10 @@ export class LogReader implements EventReader {
   #addNode(id: NodeId): LogEvent {
     if (this.#model !== null && this.interruptions.length === 0) {
       const known = listInWords([...this.#started]);
-      throw this.#failure(
-        `node ${id} is not in the header (${known}). If it joins later, add {"node":${id},"state":{}} before this line`,
-      );
+      const advice = this.disk === "logged" && this.headers.length > 1
+        ? "The lines of several processes seem to be mixed. Save them with a prefix that names the process, or in a file for each node"
+        : `If it joins later, add {"node":${id},"state":{}} before this line`;
+      throw this.#failure(`node ${id} is not in the header (${known}). ${advice}`);
     }
     if (this.#started.size === 0) this.#soleNode = id;
     else this.#noteMissingHeader(id);

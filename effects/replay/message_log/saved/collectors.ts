@@ -1,11 +1,12 @@
 // Recognizes what log collectors put around a program's line: a prefix, or a JSON record.
 import * as O from "fp-ts/lib/Option.js";
 import { isObject } from "../../../json/struct.ts";
+import { decodeWithEscapes } from "../../../runtime/input/text_decoder.ts";
 
 /** A program's output, and what its collector says about it. */
 export interface Collected {
-  /** Null if the collector has left the output out. */
-  readonly text: string | null;
+  /** The output, in the parts into which the collector has split it. Null if the collector has left it out. */
+  readonly parts: readonly string[] | null;
   /** The text before it. */
   readonly prefix: string;
   /** The container or process that wrote it. Empty if the collector does not say. */
@@ -16,6 +17,8 @@ export interface Collected {
   readonly stream: string;
   /** Whether the line continues in the next output of the stream. */
   readonly isPartial: boolean;
+  /** Whether the collector may drop lines, as under a rate limit. A container runtime's own files keep them all. */
+  readonly isRelayed?: boolean;
 }
 
 /** Docker splits a line after this many bytes. */
@@ -63,27 +66,29 @@ export function withoutPrefix(line: string): Collected | null {
     if (match === null) continue;
     const { 0: prefix, 1: source, groups: { stream = "", tag } = {} } = match;
     const rest = line.slice(prefix.length);
-    const text = BLOB.test(rest) ? null : pattern === PREFIXES.at(-1) ? withoutInnerTimes(rest) : rest;
-    return { text, prefix, source, at: null, stream, isPartial: tag === "P" };
+    const parts = BLOB.test(rest) ? null : pattern === PREFIXES.at(-1) ? splitAtInnerTimes(rest, prefix) : [rest];
+    return { parts, prefix, source, at: null, stream, isPartial: tag === "P", isRelayed: tag === undefined };
   }
   return null;
 }
 
-/** `docker logs --timestamps` prints the time before each part of a long line. */
-function withoutInnerTimes(text: string): string {
-  if (text.length < DOCKER_PART_BYTES / 3) return text;
+/** `docker logs --timestamps` prints the time before each part of a long line. Recent versions repeat the first. */
+function splitAtInnerTimes(text: string, firstTime: string): readonly string[] {
+  if (text.length < DOCKER_PART_BYTES / 4) return [text];
+  const parts: string[] = [];
   let start = 0;
-  return text.replace(PRECISE_TIMES, (time, at: number) => {
-    if (!isDockerPart(text.slice(start, at))) return time;
-    start = at + time.length;
-    return "";
-  });
+  for (const { 0: time, index } of text.matchAll(PRECISE_TIMES)) {
+    if (time !== firstTime && !isDockerPart(text.slice(start, index))) continue;
+    parts.push(text.slice(start, index));
+    start = index + time.length;
+  }
+  return [...parts, text.slice(start)];
 }
 
-/** A character that was split has become up to three replacement characters at each end. */
+/** A character at the limit is moved to the next part, or becomes up to three replacement characters at each end. */
 function isDockerPart(text: string): boolean {
-  const excess = text.length > DOCKER_PART_BYTES ? -1 : UTF_8.encode(text).length - DOCKER_PART_BYTES;
-  return text.length === DOCKER_PART_BYTES || (excess >= 0 && excess <= 12);
+  const excess = text.length > DOCKER_PART_BYTES + 3 ? Infinity : UTF_8.encode(text).length - DOCKER_PART_BYTES;
+  return text.length === DOCKER_PART_BYTES || (excess >= -3 && excess <= 12);
 }
 
 // ---- Records ----
@@ -115,7 +120,7 @@ export class RecordReader {
     const isEnded = log.endsWith("\n");
     this.#hasLineBreaks ||= isEnded;
     return {
-      text: isEnded ? log.slice(0, -1) : log,
+      parts: [isEnded ? log.slice(0, -1) : log],
       prefix: "",
       source: Object.keys(others).length === 0 ? "" : JSON.stringify(others),
       at: typeof time === "string" ? Date.parse(time) || null : null,
@@ -130,13 +135,14 @@ function readJournal(record: JsonRecord): Collected | null {
     record;
   if (message === undefined || isObject(message) || !hasOnly(record, JOURNAL_FIELD)) return null;
   // A line with colors is a list of bytes. Without --all, one of over 4,096 bytes is null.
-  const text = Array.isArray(message) ? new TextDecoder().decode(Uint8Array.from(message)) : message;
+  const text = Array.isArray(message) ? decodeWithEscapes(Uint8Array.from(message)) : message;
   return {
-    text: typeof text === "string" ? text : null,
+    parts: typeof text === "string" ? [text] : null,
     prefix: "",
     source: [host, container ?? pid, record.CONTAINER_NAME ?? record._SYSTEMD_UNIT, record.SYSLOG_IDENTIFIER].join(),
     at: Number(micros) / 1_000 || null,
     stream: String(record.PRIORITY),
+    isRelayed: true,
     isPartial: record._LINE_BREAK === "line-max" ||
       (record.CONTAINER_PARTIAL_MESSAGE === "true" && record.CONTAINER_PARTIAL_LAST !== "true"),
   };
@@ -145,7 +151,7 @@ function readJournal(record: JsonRecord): Collected | null {
 function readGoTest({ Action: action, Output: output = "" }: JsonRecord): Collected | null {
   if (typeof action !== "string" || typeof output !== "string") return null;
   const isPartial = !output.endsWith("\n") && UTF_8.encode(output).length >= MIN_GO_PART_BYTES;
-  return { text: isPartial ? output : output.trimEnd(), prefix: "", source: "", at: null, stream: "", isPartial };
+  return { parts: [isPartial ? output : output.trimEnd()], prefix: "", source: "", at: null, stream: "", isPartial };
 }
 
 function hasOnly(record: JsonRecord, field: RegExp): boolean {

@@ -17,8 +17,8 @@ const COMPRESSED = /\.(?:gz|bz2|xz|zst|lz4|zip)$/;
 const DATE = String.raw`(?:20\d\d[-_.]?\d\d|\d\d[-_.]?\d\d[-_.]?20\d\d|\d{6})(?:[-_.T]?\d){0,20}Z?`;
 const STAMP = String.raw`(?:\.(?<number>\d{1,4})|[-_.](?<date>${DATE}))`;
 
-/** As in `n1.log.2` and `n1.log-20270101`. */
-const STAMP_AFTER_EXTENSION = new RegExp(String.raw`^(?<stem>.*?[A-Za-z])${STAMP}$`);
+/** As in `n1.log.2`, `n1.log-20270101` and, with logrotate's `addextension`, `n1.log.2.old`. */
+const STAMP_AFTER_EXTENSION = new RegExp(String.raw`^(?<stem>.*?[A-Za-z])${STAMP}(?:\.old)?$`);
 
 /**
  * As in `n1.2`, `n1.2.log` and `n1-2027-01-01T10-00-00.000.log`. Such a name is also usual for a node or a run, so it

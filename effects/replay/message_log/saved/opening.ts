@@ -70,7 +70,8 @@ class OpeningReader {
   #takeStep({ at, text }: SavedLine): boolean {
     const [, node, time] = RECORDED_STEP.exec(text) ?? [];
     if (node !== undefined) this.nodes.add(Number(node));
-    this.at ??= time === undefined ? at : Number(time);
+    // A header has only its collector's time, and that clock may differ from the host's.
+    if (node !== undefined) this.at ??= time === undefined ? at : Number(time);
     return this.nodes.size === 0 || ++this.#steps < OPENING_STEPS;
   }
 

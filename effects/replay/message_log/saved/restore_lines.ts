@@ -7,13 +7,16 @@
 //   3. The parts of a line that a collector has split are joined.
 //   4. Any other prefix is removed, if the header of `recordLog` has one.
 //   5. Wrapped lines of `recordLog` are joined.
+//   6. The bytes of a character that was split are decoded.
 //
 // Where a step finds that something is missing, it passes on an interruption instead.
 import * as O from "fp-ts/lib/Option.js";
+import { withoutEscapes } from "../../../runtime/input/text_decoder.ts";
 import { splitLines } from "../../../runtime/input/text_lines.ts";
 import { TIMESTAMP } from "../foreign/timestamp.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
+import { isMisdecoded } from "./code_page.ts";
 import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
@@ -50,6 +53,8 @@ interface SplitLine {
 export class LineRestorer {
   /** The number of the latest line. */
   line = 0;
+  /** Whether some of the text was saved as UTF-16. */
+  hasUtf16 = false;
   readonly #maxChars: number;
   readonly #records = new RecordReader();
   readonly #wrapped: WrappedLines;
@@ -64,12 +69,19 @@ export class LineRestorer {
 
   /** A line of `maxChars` characters may have been truncated. */
   constructor(take: (line: SavedLine) => void, maxChars: number) {
-    this.#wrapped = new WrappedLines(take);
+    this.#wrapped = new WrappedLines((line) => take(this.#decoded(line)));
     this.#maxChars = maxChars;
+  }
+
+  /** Whether `recordLog` has written some of the lines so far. */
+  get isRecorded(): boolean {
+    return this.#hasOwnPrefix !== null;
   }
 
   /** Call before each file but the first. */
   continueIn(cause: string, isLoss: boolean): void {
+    // The parts on both sides of a missing file belong to different lines.
+    if (isLoss) this.#split.clear();
     this.#wrapped.push((isLoss ? lossAt : seamAt)(plainLine("", this.line + 1), cause));
     [this.#previous, this.#isInArray, this.#isAtSeam] = ["", false, true];
   }
@@ -92,6 +104,14 @@ export class LineRestorer {
   finish(): void {
     for (const { first, parts } of this.#split.values()) this.#takeWhole({ ...first, text: parts.join("") });
     this.#wrapped.flush();
+  }
+
+  #decoded(line: SavedLine): SavedLine {
+    if (this.hasUtf16 && isRecordedLine(line.text) && isMisdecoded(line.text)) {
+      return lossAt(line, "PowerShell seems to have decoded UTF-8 with code page 437, which has changed the text");
+    }
+    const [prefix, text] = [withoutEscapes(line.prefix), withoutEscapes(line.text)];
+    return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
   }
 
   #tooLong(origin: SavedLine): SavedLine {
@@ -133,19 +153,23 @@ export class LineRestorer {
     this.#takeWhole(text === line.text ? line : { ...line, text });
   }
 
-  #takeCollected(outer: SavedLine, { at, isPartial, prefix, source, stream, text }: Collected, depth: number): void {
+  #takeCollected(outer: SavedLine, collected: Collected, depth: number): void {
+    const { at, isPartial, isRelayed = false, parts: added, prefix, source, stream } = collected;
     const line: SavedLine = {
-      text: text ?? "",
+      text: "",
       line: outer.line,
       prefix: outer.prefix + prefix,
       source: (outer.source ?? "") + source,
       at: outer.at ?? at,
+      isRelayed: outer.isRelayed || isRelayed,
     };
-    if (text === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
+    if (added === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
     const key = `${depth} ${stream} ${line.source}`;
     const split = this.#split.get(key) ?? { first: line, parts: [], chars: 0 };
-    if (split.chars < this.#maxChars) split.parts.push(text);
-    split.chars += text.length;
+    for (const part of added) {
+      if (split.chars < this.#maxChars) split.parts.push(part);
+      split.chars += part.length;
+    }
     if (isPartial) return void this.#split.set(key, split);
     this.#split.delete(key);
     const { chars, first, parts } = split;
@@ -185,6 +209,7 @@ export class LineRestorer {
       ...line,
       text: text.slice(prefix.length),
       prefix: line.prefix + prefix,
+      isRelayed: true,
       source: (source ?? "") + prefix.replace(TIMESTAMP, "").replace(COUNTER, "").replace(/\s+/g, " "),
     };
   }

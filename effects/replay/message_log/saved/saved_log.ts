@@ -4,6 +4,7 @@
 // serves files, downloads and strings.
 import type { TextLinesOptions } from "../../../runtime/input/text_lines.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
+import { RepeatedLines } from "./repeated_lines.ts";
 import { LineRestorer } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";
 
@@ -98,12 +99,23 @@ export class SavedLog {
   *read(take: (line: SavedLine) => boolean, isStrict: boolean = false): Passes<number> {
     let wantsMore = true;
     const restorer = new LineRestorer((line) => void (wantsMore &&= take(line)), this.#maxLineChars);
-    const decoding = { fatal: isStrict, longest: this.#maxLineChars, mayBeEmpty: true };
+    const repeats = new RepeatedLines((line) => restorer.push(line), (count) => restorer.line += count);
+    const receiver = this.isRotated ? repeats : restorer;
+    const decoding = {
+      fatal: isStrict,
+      escapesBytes: true,
+      onUtf16: () => void (restorer.hasUtf16 = true),
+      longest: this.#maxLineChars,
+      mayBeEmpty: true,
+    };
     for (const [i, { file, followsGap = false }] of this.parts.entries()) {
       if (!wantsMore) break;
       this.#offsets[i] = restorer.line;
       if (i > 0) restorer.continueIn(followsGap ? "the rotated file before it is missing" : ROTATION, followsGap);
-      yield { file, decoding, take: (line) => (restorer.push(line), wantsMore) };
+      // In any other log, a repeated line is only a duplicated message.
+      if (restorer.isRecorded) repeats.beginFile();
+      yield { file, decoding, take: (line) => (receiver.push(line), wantsMore) };
+      repeats.flush();
     }
     restorer.finish();
     return restorer.line;
