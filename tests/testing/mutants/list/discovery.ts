@@ -46,7 +46,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "true",
     description: "A silent member is removed because its name or IP address leads to an empty node.",
     detector: DEPLOYMENTS,
-    caughtAt: 18,
+    caughtAt: 3,
     expected: ["No member with data is removed"],
   },
   {

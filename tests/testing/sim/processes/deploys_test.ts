@@ -3,7 +3,7 @@ import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.
 import { DATA_DIR, inspectDisk } from "../../../../effects/testing/sim/simulated_host/inspect.ts";
 import { loadMetadata } from "../../../../effects/runtime/node/state/metadata.ts";
 import { orThrow } from "../../../../effects/testing/sim/nemesis/disaster_recovery.ts";
-import { releaseTest } from "../../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { type DeployPlan, runDeploys } from "./deploys.ts";
 import { Fleet } from "./fleet.ts";
@@ -11,7 +11,7 @@ import { Sweep } from "./sweep.ts";
 
 /** Runs a scenario on a store with a job. */
 function fleetTest(name: string, size: number, scenario: (fleet: Fleet) => Promise<void>, losesMajority = false): void {
-  releaseTest(name, async () => {
+  landingTest(name, async () => {
     const fleet = new Fleet(1, { program: "store", cleanupMs: 0, maxDnsLagMs: 0 });
     fleet.replicas = fleet.expect = size;
     const failure = await fleet.run(() => scenario(fleet));
