@@ -31,7 +31,7 @@ import { StrayFiles } from "./stray_files.ts";
 /** Keeps each test well within its time limit. */
 const SEEDS_PER_TEST = 5;
 
-/** Even the first seeds must meet these. */
+/** Even a short run must meet these. Its second test has enough nodes with a database for that, whatever the timing. */
 const HAZARDS = ["copy", "text", "empty", "client", "renamed", "restores", "starts without a record"];
 
 /** One node with its log, its snapshots, a recording and, unless it keeps its state in memory, a database. */
@@ -175,7 +175,7 @@ async function runJob(strays: StrayFiles): Promise<void> {
   }
 }
 
-for (let first = 1; first <= times(200, 5); first += SEEDS_PER_TEST) {
+for (let first = 1; first <= times(200, 10); first += SEEDS_PER_TEST) {
   const last = first + SEEDS_PER_TEST - 1;
   releaseTest(
     `stray files survive a node, its recorder and a job, and are not used (seeds ${first} to ${last})`,
@@ -189,7 +189,7 @@ for (let first = 1; first <= times(200, 5); first += SEEDS_PER_TEST) {
         }
       }
       assertEquals(failures, []);
-      for (const hazard of first === 1 ? HAZARDS : []) assertGreater(counts[hazard] ?? 0, 0, hazard);
+      for (const hazard of last === 2 * SEEDS_PER_TEST ? HAZARDS : []) assertGreater(counts[hazard] ?? 0, 0, hazard);
       if (isFullRun) console.log(JSON.stringify(counts));
     },
   );
