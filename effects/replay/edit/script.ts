@@ -20,9 +20,13 @@ import type { Timeline } from "../timeline/timeline.ts";
 /** A line of a script: "told" delivers `message`, and "started" restarts the node. */
 export type ScriptLine =
   | { readonly type: "told"; readonly node: NodeId; readonly message: Message }
-  | { readonly type: "started"; readonly node: NodeId; readonly state: Node }
-  /** A restart from a timeline. After an edit, the node still loses what it had lost there. */
-  | { readonly type: "started"; readonly node: NodeId; readonly state: Node; readonly origin: Origin };
+  | {
+    readonly type: "started";
+    readonly node: NodeId;
+    readonly state: Node;
+    /** Set for a restart from a timeline. After an edit, the node still loses what it had lost there. */
+    readonly originInTimeline?: Origin;
+  };
 
 /** Initial states and a sequence of inputs. */
 export interface Script {
@@ -85,7 +89,7 @@ export function scriptOfEvents(events: () => Iterable<RunEvent>): Script | Order
     } else if ("state" in event) {
       const [{ state }, origin] = [event, hosts.stated(event)];
       if (origin === null) nodes.set(state.id, state);
-      else lines.push({ type: "started", node: state.id, state, origin });
+      else lines.push({ type: "started", node: state.id, state, originInTimeline: origin });
     }
   }
   return { nodes: [...nodes.values()], lines, ...isOrderly && { hasOnlyRequestedReports: true } };
@@ -137,8 +141,8 @@ class ScriptPlayer {
     const machine = this.#machines.get(line.node);
     if (machine === undefined) return null;
     if (line.type === "started") {
-      if (!("origin" in line)) restartFromDisk(machine, line.state);
-      else if (!repeatState(machine, line.state, line.origin)) return null;
+      if (line.originInTimeline === undefined) restartFromDisk(machine, line.state);
+      else if (!repeatState(machine, line.state, line.originInTimeline)) return null;
       this.#numbers.set(line.node, 0);
       return { line, node: machine.node };
     }

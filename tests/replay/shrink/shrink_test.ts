@@ -162,3 +162,14 @@ Deno.test("the generated test has the script and only the imports that it needs"
   assertStringIncludes(testOf(shrunk.script, { ...file, form: "factory" }), "objectionTo(script, property, step)");
   assertEquals(step(RUN.node, { type: "Campaign" })[0].role, "candidate");
 });
+
+Deno.test("a restart in a handwritten script may have fields of its own", () => {
+  const { nodes, lines } = scriptOf(RUN);
+  const restartWith = (fields: object) => {
+    const restart = { ...fields, type: "started", node: nodes[0].id, state: nodes[0] } as const;
+    const last = [...play({ nodes, lines: [...lines.slice(0, 40), restart] })].at(-1);
+    return last && "node" in last ? last.node : null;
+  };
+  assertExists(restartWith({}));
+  assertEquals(restartWith({ origin: "restart" }), restartWith({}));
+});
