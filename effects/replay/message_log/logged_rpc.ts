@@ -1,4 +1,5 @@
 // An RPC as one line shows it. What it means depends on the other lines, and is decided in `foreign/resolve_rpcs.ts`.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, RequestPreVote, RequestVote } from "../../../core/message.ts";
 import type { GapKind } from "../checks/safety/gaps.ts";
@@ -63,4 +64,11 @@ export interface LoggedRpc {
   readonly isIncomplete?: boolean | undefined;
   /** What the line does not show, as a clause. */
   readonly gap?: GapKind;
+}
+
+/** An append whose position is unknown still shows who leads, as a heartbeat does. */
+export function withoutPosition(
+  { from, term, to }: Pick<RpcRequest, "from" | "term" | "to">,
+): { readonly request: RpcRequest; readonly isIncomplete: true } {
+  return { request: { type: "Heartbeat", from, to, term, commit: 0, read: O.none }, isIncomplete: true };
 }

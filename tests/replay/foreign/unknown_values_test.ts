@@ -61,3 +61,11 @@ Deno.test("a request whose term is null is unreadable", () => {
   assertMatch(String(incompleteBecause), /only in part \(line 3\)/);
   assertNotEquals(right(checkLog(lines)).verdict, "incomplete");
 });
+
+Deno.test("an append whose previous term is unknown still shows who leads", () => {
+  const append = (from: number, to: number) =>
+    send(from, to, 2, [5, 1], [], 0).replace(/"prevLogTerm":1/, '"prevLogTerm":null');
+  const rulesIn = (...lines: string[]) => right(checkLog(lines)).violations.map(({ rule }) => rule);
+  assertEquals(rulesIn(append(1, 2), append(1, 3)), []);
+  assertEquals(rulesIn(append(1, 3), append(2, 3)), ["two-leaders"]);
+});

@@ -17,7 +17,7 @@ import { NodeNames } from "../log_event.ts";
 import { cached } from "../../common/cached.ts";
 import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
 import { laterVerdictOf, withFlatSnapshot, withLaterTerm } from "./later_names.ts";
-import type { LoggedRpc, RpcForm, RpcRequest, RpcResponse } from "../logged_rpc.ts";
+import { type LoggedRpc, type RpcForm, type RpcRequest, type RpcResponse, withoutPosition } from "../logged_rpc.ts";
 import { canonical, isNull, LATER_NAMES, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 
@@ -413,7 +413,7 @@ function requestOf({ envelopes, fields, kind }: Part, header: Header, prefix: st
   const heartbeat = { request: { type: "Heartbeat", from, to, term, commit, read: O.none } } as const;
   if (kind === "heartbeat") return heartbeat;
   const hasPrev = pick(fields, NAMES.prevIndex) !== undefined;
-  if (hidesTerm(NAMES.prevIndex, NAMES.prevTerm, 1)) throw MALFORMED;
+  if (hidesTerm(NAMES.prevIndex, NAMES.prevTerm, 1)) return withoutPosition(header);
   const omitsPrev = !hasPrev && pick(fields, NAMES.lastIndex) === undefined;
   // Without a position, only the commit index shows whether "none" is -1 or 0.
   const start = { index: Math.min(commit, 0), term: 0 };

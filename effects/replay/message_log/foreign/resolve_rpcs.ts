@@ -18,7 +18,14 @@ import {
 } from "../log_event.ts";
 import { hiddenDuplicates } from "./hidden_duplicates.ts";
 import { type IndexBase, inferIndexBase, renumbered, type StatedBase } from "./index_base.ts";
-import { type LoggedRpc, RPC_FORMS, type RpcForm, type RpcRequest, type RpcResponse } from "../logged_rpc.ts";
+import {
+  type LoggedRpc,
+  RPC_FORMS,
+  type RpcForm,
+  type RpcRequest,
+  type RpcResponse,
+  withoutPosition,
+} from "../logged_rpc.ts";
 import { EventPacker } from "../packed_events.ts";
 import { endOf, type Pairing, pairResponses } from "./pair_responses.ts";
 import { withPreVotesMarked } from "./pre_votes.ts";
@@ -126,7 +133,8 @@ function kindsOf(rpcs: Rpcs): readonly LoggedRpc[] {
  */
 function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: StatedBase): readonly Events[] {
   const rpcs = rpcsIn(runs);
-  const hasUnreadable = runs.some((events) => events.some(isUnreadable));
+  const hasUnreadable = runs.some((events) => events.some(isUnreadable)) ||
+    rpcs.some(({ isIncomplete, request }) => isIncomplete && request?.type === "Heartbeat");
   const isUnknownIn = (positionOf: (request: RpcRequest | null) => EntryId | null): boolean => {
     const positions = rpcs.map(({ request }) => positionOf(request)).filter((one) => one !== null);
     return positions.some(({ index }) => index < 0) ||
@@ -138,7 +146,10 @@ function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: StatedBase
     events.map((event) => {
       const rpc = rpcOf(event);
       if (!rpc?.omitsTerm) return event;
-      if (rpc.request?.type === "Append") return hidesPrev ? unreadable(event.line) : event;
+      const { request } = rpc;
+      if (request?.type === "Append") {
+        return hidesPrev ? { ...event, happened: { rpc: { ...rpc, ...withoutPosition(request) } } } : event;
+      }
       return hidesLast ? { ...event, happened: { rpc: { ...rpc, gap: "noLastEntry" } } } : event;
     })
   );
