@@ -46,7 +46,7 @@ export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): I
   if (!isZeroBased) {
     // With a placeholder at index 0, the length of the log is one more than its last index.
     const countsPlaceholder = lasts.some(({ index, term }) => index === 1 && term === 0) &&
-      prevsWithEntries.some(({ index }) => index === 0);
+      lasts.every(({ index }) => index > 0) && prevsWithEntries.some(({ index }) => index === 0);
     const isArrayIndex = startsAtZero(lasts) && lastEntriesFit(runs, 0, 1) >= lastEntriesFit(runs, 0, 0);
     // An entry at index 0 that all nodes start with is never sent, and so acts as a placeholder too.
     const countsFirstEntry = prevs.some(({ index, term }) => index === 0 && term > 0) &&
