@@ -1,6 +1,6 @@
-// Recognizes UTF-8 that Windows PowerShell has decoded with the console's code page before it saved it as UTF-16.
+// Restores UTF-8 that Windows PowerShell has decoded with the console's code page before it saved it as UTF-16.
 //
-// It is not undone, because a command may really contain such text, and would then differ from its copies in other files.
+// Otherwise a command would differ from its copies in the files that were saved in another way.
 
 /** The characters of the bytes from 0x80 to 0xf4 in code page 437. */
 const CODE_PAGE_437 = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐" +
@@ -18,7 +18,13 @@ const CHARACTER = new RegExp(
 );
 const NOT_ASCII = /[\u0080-\uffff]/;
 
-/** Whether the text is not ASCII, and its bytes in that code page are valid UTF-8. */
-export function isMisdecoded(text: string): boolean {
-  return NOT_ASCII.test(text) && !NOT_ASCII.test(text.replace(CHARACTER, ""));
+const UTF_8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Changes the text only if all of its bytes in that code page are valid UTF-8, which real text almost never is. */
+export function withoutCodePage(text: string): string {
+  if (NOT_ASCII.test(text.replace(CHARACTER, ""))) return text;
+  return text.replace(
+    CHARACTER,
+    (chars) => UTF_8.decode(Uint8Array.from(chars, (char) => 0x80 + CODE_PAGE_437.indexOf(char))),
+  );
 }

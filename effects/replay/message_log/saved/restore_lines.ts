@@ -16,7 +16,7 @@ import { splitLines } from "../../../runtime/input/text_lines.ts";
 import { TIMESTAMP } from "../foreign/timestamp.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
-import { isMisdecoded } from "./code_page.ts";
+import { withoutCodePage } from "./code_page.ts";
 import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
@@ -107,10 +107,8 @@ export class LineRestorer {
   }
 
   #decoded(line: SavedLine): SavedLine {
-    if (this.hasUtf16 && isRecordedLine(line.text) && isMisdecoded(line.text)) {
-      return lossAt(line, "PowerShell seems to have decoded UTF-8 with code page 437, which has changed the text");
-    }
-    const [prefix, text] = [withoutEscapes(line.prefix), withoutEscapes(line.text)];
+    const restored = this.hasUtf16 && isRecordedLine(line.text) ? withoutCodePage(line.text) : line.text;
+    const [prefix, text] = [withoutEscapes(line.prefix), withoutEscapes(restored)];
     return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
   }
 
