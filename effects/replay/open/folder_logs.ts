@@ -26,6 +26,9 @@ interface Candidate extends Generation {
 /** The files that were rotated from one, the oldest first. */
 type Rotation = readonly Candidate[];
 
+/** A number of any length may remain, although it does not order the file among the rotated ones. */
+const NATIVE_NAME = /\.jsonl(?:[.-]\d+)?$/;
+
 const UNREADABLE = "it cannot be opened. Check its permissions";
 const EARLIER_RUN = "its nodes begin anew in a later file, so it seems to be from an earlier run";
 const OTHER_LOG = "it is in another format, or from another run. Replay it separately";
@@ -116,7 +119,7 @@ function currentRunIn(
   if (chosen.some((one) => isCurrentRun(one) && !one.opening.isRecorded)) return chosen;
   for (const { files } of stretches.filter((one) => !isKept(one)).sort((a, b) => a.age - b.age)) {
     // Beside `*.jsonl` logs, a file with another name is usually a copy, or is from another run.
-    if (isExclusive && !files[0].original.endsWith(".jsonl")) continue;
+    if (isExclusive && !NATIVE_NAME.test(files[0].original)) continue;
     const nodes = files.flatMap(({ opening }) => opening.nodes);
     if (nodes.length > 0 && !nodes.some((node) => finished.has(node))) choose(files);
   }

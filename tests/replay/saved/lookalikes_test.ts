@@ -83,6 +83,14 @@ landingTest("a copy beside the logs of a run is not read", async () => {
   assertEquals((await run("explain", folder)).code, 0);
 });
 
+landingTest("an earlier file of a node is read with any number after its name", async () => {
+  for (const name of ["n1.jsonl-7", "n1.jsonl.12345"]) {
+    const folder = restartedRun();
+    Deno.renameSync(`${folder}/n1.jsonl.1`, `${folder}/${name}`);
+    assertEquals(JSON.parse((await run("replay", "--json", folder)).out).recordings[0].joined.length, 4);
+  }
+});
+
 landingTest("another program's file that cannot be opened does not stop the check of a directory", async () => {
   const folder = restartedRun();
   Deno.writeTextFileSync(`${folder}/other.log`, "started\n", { mode: 0o200 });
