@@ -36,7 +36,7 @@ const OTHER_LOG = "it is in another format, or from another run. Replay it separ
 /** Kubernetes has `POD/CONTAINER/0.log`. That level is searched only if the others have no log. */
 export const MAX_LOG_DEPTH = 2;
 
-const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null };
+const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null, clock: null };
 
 /** `nativeLogs` are the files `*.jsonl` in `folder` that begin with a header. */
 export async function logsInFolder(folder: string, nativeLogs: readonly string[]): Promise<FolderLogs> {

@@ -16,7 +16,7 @@ const MIN_WIDE_CHARS = 4;
 
 /** UTF-16 cannot pass for this, because its line breaks, and nearly all runs of its other characters, have such bytes. */
 // deno-lint-ignore no-control-regex
-const UTF_8_LINE = /^[\r\n]*(?:[^\0-\x08\ufffd\n]{4,}\n(?!\0)|[^\0-\x08\ufffd]{20}[^\0-\x08]*$)/;
+const UTF_8_LINE = /^[\r\n]*(?:[^\0-\x08\ufffd\n]{4,}\n(?!\0)|[^\0-\x08\ufffd]{20}[^\0-\x08]*$|[ -~]+\r?\n$)/;
 
 const LENIENT_UTF_8 = new TextDecoder();
 const BARE_UTF_8 = new TextDecoder("utf-8", { ignoreBOM: true });

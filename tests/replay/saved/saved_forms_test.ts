@@ -93,7 +93,9 @@ function save(logs: Logs, extension: string, random: Random, losses: readonly Lo
     lines.map((line, i) => collector?.collect(paint(line), i, node) ?? [paint(line)])
       .toSpliced(1 + Math.floor(dropStart * lines.length), random(dropCount + 1))
   );
-  const isOneFile = logs.size > 1 && collector?.namesSource === true && choose({ "one file": true }, 2) === true;
+  // In another implementation's log, only a known collector's prefix says whose line it is, as the manual states.
+  const namesSource = collector?.namesSource === true && (losses !== FOREIGN_LOSSES || !forms.has("a process manager"));
+  const isOneFile = logs.size > 1 && namesSource && choose({ "one file": true }, 2) === true;
   const nameOf = choose({ "Kubernetes' directories": (node: number) => `default_raft-${node}/raft/0.log` }, 8) ??
     ((node: number) => `node-${node}${extension}`);
   const names = isOneFile ? [`all${extension}`] : [...logs.keys()].map(nameOf);
@@ -206,7 +208,8 @@ async function compare(saved: Saved, isCorrect: boolean, label: string, isForeig
   return result.reasons.join(" ");
 }
 
-const SEEDS = Array.from({ length: times(600, 30) }, (_, i) => i + 1);
+/** A short run also has the later seeds that have found a fault. */
+const SEEDS = [...new Set([183, 185, 247, 250, ...Array.from({ length: times(600, 26) }, (_, i) => i + 1)])];
 
 landingTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
   const counts = { runs: 0, weakened: 0, ambiguous: 0, relayed: 0 };

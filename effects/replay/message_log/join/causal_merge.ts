@@ -312,7 +312,7 @@ class CausalMerge {
   #advance(cursor: Cursor): void {
     const { after, copies, event, message, sends, step } = cursor.pending[0];
     const isUnconfirmed = message !== null && copies !== null && this.#deliver(message, copies);
-    const isSenderKnown = message !== null && this.#senders.has(message.from);
+    const isSenderKnown = message !== null && !isUnconfirmed && this.#senders.has(message.from);
     if ("state" in event.happened) this.#holes?.started(cursor.log, cursor.position, event.happened.state);
     if (step !== undefined) this.#holes?.stepped(cursor.log, cursor.position, step, isSenderKnown);
     this.#order.push(cursor.log, cursor.position++, isUnconfirmed);

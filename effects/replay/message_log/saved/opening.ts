@@ -25,6 +25,8 @@ export interface Opening {
   readonly nodes: readonly NodeId[];
   /** The time of the first message in milliseconds, if it has one. */
   readonly at: number | null;
+  /** The container or process whose clock that time is from, if a collector names it. */
+  readonly clock: string | null;
 }
 
 /** The number of steps that show whose file it is. */
@@ -36,8 +38,8 @@ const RECORDED_TRACE = /^\s*"disk": ?"logged"|\{\\*"version\\*":\\*"1\.\d+\\*",\
 export function* openingOf(log: SavedLog): Passes<Opening> {
   const reader = new OpeningReader();
   yield* log.read((line) => reader.take(line));
-  const { at, isFirstStart, isRecorded, kind, nodes } = reader;
-  return { kind, isRecorded, isFirstStart, nodes: [...nodes], at };
+  const { at, clock, isFirstStart, isRecorded, kind, nodes } = reader;
+  return { kind, isRecorded, isFirstStart, nodes: [...nodes], at, clock };
 }
 
 class OpeningReader {
@@ -45,6 +47,7 @@ class OpeningReader {
   isRecorded = false;
   isFirstStart = false;
   at: number | null = null;
+  clock: string | null = null;
   readonly nodes = new Set<NodeId>();
   readonly #foreign = new ForeignReader();
   #beginsWithinLine = false;
@@ -67,11 +70,13 @@ class OpeningReader {
     return this.isRecorded && this.#takeStep(line);
   }
 
-  #takeStep({ at, text }: SavedLine): boolean {
+  #takeStep({ at, source, text }: SavedLine): boolean {
     const [, node, time] = RECORDED_STEP.exec(text) ?? [];
     if (node !== undefined) this.nodes.add(Number(node));
     // A header has only its collector's time, and that clock may differ from the host's.
-    if (node !== undefined) this.at ??= time === undefined ? at : Number(time);
+    if (node !== undefined && this.at === null) {
+      [this.at, this.clock] = [time === undefined ? at : Number(time), source];
+    }
     return this.nodes.size === 0 || ++this.#steps < OPENING_STEPS;
   }
 

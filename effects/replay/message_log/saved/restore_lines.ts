@@ -13,7 +13,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { withoutEscapes } from "../../../runtime/input/text_decoder.ts";
 import { splitLines } from "../../../runtime/input/text_lines.ts";
-import { TIMESTAMP } from "../foreign/timestamp.ts";
+import { timeOf, TIMESTAMP } from "../foreign/timestamp.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
 import { withoutCodePage } from "./code_page.ts";
@@ -48,6 +48,8 @@ interface SplitLine {
   readonly first: SavedLine;
   readonly parts: string[];
   chars: number;
+  /** "open" if a rotation follows the latest part, and "torn" if a rotation seems to have lost parts. */
+  seam?: "open" | "torn" | undefined;
 }
 
 export class LineRestorer {
@@ -82,6 +84,7 @@ export class LineRestorer {
   continueIn(cause: string, isLoss: boolean): void {
     // The parts on both sides of a missing file belong to different lines.
     if (isLoss) this.#split.clear();
+    for (const split of this.#split.values()) split.seam ??= "open";
     this.#wrapped.push((isLoss ? lossAt : seamAt)(plainLine("", this.line + 1), cause));
     [this.#previous, this.#isInArray, this.#isAtSeam] = ["", false, true];
   }
@@ -164,6 +167,8 @@ export class LineRestorer {
     if (added === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
     const key = `${depth} ${stream} ${line.source}`;
     const split = this.#split.get(key) ?? { first: line, parts: [], chars: 0 };
+    // The parts of a line are written within a millisecond, so a later one may belong to another line.
+    if (split.seam === "open") split.seam = collectedAt(line) - collectedAt(split.first) < 1 ? undefined : "torn";
     for (const part of added) {
       if (split.chars < this.#maxChars) split.parts.push(part);
       split.chars += part.length;
@@ -172,6 +177,7 @@ export class LineRestorer {
     this.#split.delete(key);
     const { chars, first, parts } = split;
     if (chars >= this.#maxChars) return this.#wrapped.push(this.#tooLong(first));
+    if (split.seam === "torn") return this.#wrapped.push(lossAt(first, "the log was rotated within a long line"));
     if (splitsCharacter(parts)) {
       return this.#wrapped.push(lossAt(first, "the log driver has split a long line within a character"));
     }
@@ -211,6 +217,10 @@ export class LineRestorer {
       source: (source ?? "") + prefix.replace(TIMESTAMP, "").replace(COUNTER, "").replace(/\s+/g, " "),
     };
   }
+}
+
+function collectedAt({ at, prefix }: SavedLine): number {
+  return at ?? timeOf(prefix) ?? 0;
 }
 
 /** Whether a line closes a JSON object that it has not opened, as the second half of a line of `recordLog` does. */

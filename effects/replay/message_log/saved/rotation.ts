@@ -99,10 +99,12 @@ function splitWithPeers(chains: readonly (readonly Part[])[]): readonly (readonl
   });
 }
 
-/** Omits the empty files. Some programs number their files upwards, so times decide if each rotated file has one. */
+/** Omits the empty files. Some programs number their files upwards, so times decide if all are from one clock. */
 function inOrder(byName: readonly Candidate[]): readonly Candidate[] {
   const rotated = byName.filter((one) => !isCurrent(one));
-  const hasDates = rotated.every(({ opening: { at } }) => Number(at) >= MIN_UNIX_MS);
+  const hasDates = rotated.every(({ opening: { at, clock } }) =>
+    Number(at) >= MIN_UNIX_MS && clock === rotated[0].opening.clock
+  );
   const byTime = hasDates ? rotated.toSorted((a, b) => Number(a.opening.at) - Number(b.opening.at)) : rotated;
   const ordered = [...byTime, ...byName.filter(isCurrent)];
   const lowest = Math.min(...rotated.map(({ number }) => number ?? Infinity));
