@@ -27,11 +27,17 @@ export function logOf(
   }
   if (!logs.some(({ story }) => story.isJoined)) return linesOf(false);
   const [shared, byProcess] = [[...linesOf(false)], [...linesOf(true)]];
-  return verdictOf(shared) === verdictOf(byProcess) ? shared : byProcess;
+  const verdict = verdictOf(shared);
+  return verdict === kindsIn(logs) || verdict === verdictOf(byProcess) ? shared : byProcess;
 }
 
 function verdictOf(lines: readonly string[]): string {
-  const kindsOf = ({ hints, violations }: Findings): string =>
-    [...new Set([...violations.map(({ rule }) => rule), ...hints.map(({ kind }) => kind)])].sort().join();
-  return E.match(() => "unreadable", kindsOf)(findingsIn(lines));
+  return E.match(() => "unreadable", (findings: Findings) => kindsIn([findings]))(findingsIn(lines));
+}
+
+function kindsIn(logs: readonly Findings[]): string {
+  const kinds = logs.flatMap((
+    { hints, violations },
+  ) => [...violations.map(({ rule }) => rule), ...hints.map(({ kind }) => kind)]);
+  return [...new Set(kinds)].sort().join();
 }

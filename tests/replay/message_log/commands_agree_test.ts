@@ -85,6 +85,11 @@ landingTest("all commands agree on a hint that depends on the order of concurren
   assertEquals(await assertAgreement(files, "seed 5"), true);
 });
 
+landingTest("all commands agree on a restart that a concatenation of the files would hide", async () => {
+  const files = filePerNode(recordRun(19, MISTAKES["restarts node 1 empty"]));
+  assertEquals(await assertAgreement(files, "seed 19"), true);
+});
+
 for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
   releaseTest(`all commands name the violations and hints of replay if the example ${mistake}`, async () => {
     const hostClass = await hostThat(mistake);
