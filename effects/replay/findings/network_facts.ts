@@ -121,19 +121,15 @@ function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedClust
 }
 
 /**
- * The number of heartbeat responses that arrived in place of others. A follower with a slow disk sends them until its
- * promise is stored (`promise_record.ts`), so the responses of its reducer never arrive.
+ * The number of messages that arrived in place of others. A follower with a slow disk repeats a heartbeat response until
+ * its promise is stored (`promise_record.ts`), so the responses of its reducer never arrive. And in a flood of identical
+ * messages, a slight error of the clocks makes one arrival look like a duplicate, and one message look lost.
  */
-function substitutesIn({ steps, timeline }: RecordedCluster, link: Link, span: Span): number {
-  const receipts = stepsWhere(timeline, {
-    ...stepsDuring(timeline, span),
-    node: link.to,
-    types: ["HeartbeatResponse"],
-  });
-  const isMatched = (at: number): boolean =>
-    link.heard[countUpTo(link.heard.length, (i) => link.heard[i], at) - 1] === at;
-  return [...receipts].filter((step) => steps.from[step - 1] === link.from && !isMatched(timeAt(timeline, step)))
-    .length;
+function substitutesIn({ steps, timeline }: RecordedCluster, { from, heard, to }: Link, span: Span): number {
+  const receipts = [...stepsWhere(timeline, { ...stepsDuring(timeline, span), node: to })]
+    .filter((step) => steps.from[step - 1] === from && timeAt(timeline, step) > span.from);
+  const heardUpTo = (at: number): number => countUpTo(heard.length, (i) => heard[i], at);
+  return Math.max(0, receipts.length - (heardUpTo(span.to) - heardUpTo(span.from)));
 }
 
 /** Whether the messages of a silence all arrived, and one by one. After a partition they arrive at once, if at all. */
