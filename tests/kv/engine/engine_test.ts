@@ -18,7 +18,7 @@ import { LANDING } from "../../support/tiers.ts";
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const TOO_LONG = "('x'):rep(1e9)";
 
-describe("WATCH", () => {
+describe("WATCH", LANDING, () => {
   const cases: readonly (readonly [name: string, before: Words, between: readonly Words[], aborts: boolean])[] = [
     ["a write of the same value", ["set", "k", 1], [["set", "k", 1]], true],
     ["a key that is created and deleted", ["ping"], [["set", "k", 1], ["del", "k"]], true],

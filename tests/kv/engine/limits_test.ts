@@ -22,7 +22,7 @@ async function withMemory(bytes: number, ...setup: readonly Words[]): Promise<Re
   return replica;
 }
 
-describe("the memory limit", () => {
+describe("the memory limit", LANDING, () => {
   it("follows the smallest budget among the members, unless an operator sets it", async () => {
     const replica = new Replica();
     const after = async (...words: Words) => {

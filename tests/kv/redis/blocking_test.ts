@@ -5,6 +5,7 @@ import { mayGrow } from "../../../effects/kv/machine/growth.ts";
 import { callOf } from "../engine/replica.ts";
 import type { FakeSocket } from "./fake_socket.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 function withClients(name: string, test: (setup: Setup, ...clients: FakeSocket[]) => Promise<void>): void {
   it(name, async () => {
@@ -27,7 +28,7 @@ async function disconnectDuring(pop: string, node: Setup["node"], client: FakeSo
   while (!client.closed) await settle();
 }
 
-describe("a worker that is dropped for not reading", () => {
+describe("a worker that is dropped for not reading", LANDING, () => {
   const job = "j".repeat(70_000);
   const LIST = [`RPUSH q 1${job} 2 3`, "LRANGE q 0 -1"];
   const ZSET = [`ZADD q 1 ${job} 2 b`, "ZRANGE q 0 -1 WITHSCORES"];
@@ -68,7 +69,7 @@ describe("a worker that is dropped for not reading", () => {
   });
 });
 
-describe("a blocked client", () => {
+describe("a blocked client", LANDING, () => {
   withClients("is served in arrival order, before its later requests", async (_, first, second, writer) => {
     assertEquals([
       await ask(first, "BLPOP x l 0\n"),

@@ -49,7 +49,7 @@ const FINDINGS: Readonly<Record<string, RegExp>> = {
 
 const QUICK = ["fixed timeout", "counts refusals"];
 
-describe("a home-made Raft", () => {
+describe("a home-made Raft", LANDING, () => {
   it("gets no finding without a bug", LANDING, () => {
     for (let seed = 0; seed < times(30, 2); seed++) assertEquals(firstFinding("", seed), "", `seed ${seed}`);
   });

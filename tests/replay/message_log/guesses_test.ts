@@ -93,7 +93,7 @@ describe("a trailing field", () => {
   });
 });
 
-describe("statements that look swapped", () => {
+describe("statements that look swapped", LANDING, () => {
   const swapped = (commands: string, nodes: readonly number[] = NODES): Lines =>
     [...commands].flatMap((text, i) => nodes.map((node) => applied(i + 1, node, text)));
 
@@ -169,7 +169,7 @@ describe("a node's name", () => {
   });
 });
 
-describe("two untitled tests", () => {
+describe("two untitled tests", LANDING, () => {
   const test = (heartbeats: number, end: Lines): Lines => [
     ...[2, 3].map((to) => ask(1, to, 1)),
     ...Array.from({ length: heartbeats }, (_, i) => send(1, 2 + i % 2, 1)),

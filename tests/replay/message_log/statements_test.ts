@@ -8,6 +8,7 @@ import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { randomFrom } from "../conventions/runs.ts";
 import { ask, asMessages, firstTerm, send } from "./rpc_lines.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 const voters = (list: string): string => `raftfold: voters ${list}`;
 const applied = (rest: string): string => `raftfold: applied ${rest}`;
@@ -167,7 +168,7 @@ describe("applied commands", () => {
   });
 });
 
-describe("a statement", () => {
+describe("a statement", LANDING, () => {
   const twoVotes = [ask(1, 2, 1), ask(1, 3, 1, [0, 0], false), send(1, 2, 1)];
   const run = (second: string): readonly string[] => [
     voters("1 2 3"),

@@ -4,6 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { goTest, kv, type State, traced } from "../message_log/tinykv_lines.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** What a step changes, and what it sends. */
 type Result = readonly [after: State, ...sent: string[]];
@@ -74,7 +75,7 @@ function check(outcome: "PASS" | "FAIL", lines: readonly string[]): readonly str
   return [...violations.map(({ message }) => message), ...hints.map(({ kind }) => kind)];
 }
 
-describe("a traced step", () => {
+describe("a traced step", LANDING, () => {
   for (const [text, before, input, wrong, correct] of UNSAFE) {
     it(`is a violation: ${text}`, () => {
       assertEquals(check("PASS", traced(before, input, ...wrong)).map((one) => one.includes(text)), [true]);

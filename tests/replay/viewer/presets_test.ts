@@ -5,6 +5,7 @@ import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { framesOf, PRESETS } from "../../../effects/replay/viewer/playground/presets.ts";
 import { nextFrame, toDenoTest } from "../../../effects/replay/viewer/playground/run.ts";
 import { createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
+import { LANDING } from "../../support/tiers.ts";
 
 /** The cluster at the end of each chapter, and all explanations. */
 function play(id: string): { ends: TestCluster[]; text: string } {
@@ -60,7 +61,7 @@ describe("playground presets do what their captions say", () => {
   });
 });
 
-describe("a saved playground run", () => {
+describe("a saved playground run", LANDING, () => {
   for (const preset of PRESETS) {
     it(`passes as a test and replays without a violation: ${preset.title}`, () => {
       const frames = framesOf(preset);

@@ -57,7 +57,7 @@ describe("a node's watch", LANDING, () => {
   });
 });
 
-describe("a client's watch", () => {
+describe("a client's watch", LANDING, () => {
   for (const [outage, stopped] of [["a lost quorum", [1]], ["a total outage", [1, 2]]] as const) {
     it(`logs ${outage} once and resumes, unless it has failOnStall`, async () => {
       const [served, logger] = [await ServedCluster.started(2), new StallCounter()];

@@ -168,7 +168,7 @@ function assertWithin(work: Work, budget: Partial<Work>): void {
   assertEquals(exceeded, [], `${JSON.stringify(work)} exceeds the budget ${JSON.stringify(budget)}`);
 }
 
-describe("three nodes stay within their budget", () => {
+describe("three nodes stay within their budget", LANDING, () => {
   it("for an idle second", async () => {
     await using cluster = await started();
     assertWithin(await cluster.workOf(5, () => wait(1_000, cluster.clock)), IDLE);

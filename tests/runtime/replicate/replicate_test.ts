@@ -479,7 +479,7 @@ describe("a new release of a replicate program", () => {
   });
 });
 
-describe("an upgrade from cluster version 3, whose log holds actions", () => {
+describe("an upgrade from cluster version 3, whose log holds actions", LANDING, () => {
   const positive = (sum: number, by: number): number => {
     if (by < 0) throw new Error("negative");
     return sum + by;

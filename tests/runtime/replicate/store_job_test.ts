@@ -40,7 +40,7 @@ function jobWorld(size = 3) {
   return { ...world, runs, start, startAll };
 }
 
-describe("the job of a store", () => {
+describe("the job of a store", LANDING, () => {
   it("resumes from its checkpoint in another process, with a higher fence", LANDING, async () => {
     const { clock, errors, isolate, runs, startAll } = jobWorld();
     await startAll((_signal, _fence, store) => store.dispatch(`step ${store.state.length}`));

@@ -57,7 +57,7 @@ async function afterElection(seed: number, delayMs: number, areEqual: boolean) {
   return { jobMs, writeMs };
 }
 
-describe("a tie-breaker", () => {
+describe("a tie-breaker", LANDING, () => {
   for (const [delayMs, maxExtraMs] of [[1, 20], [20, 200]]) {
     it(`adds at most ${maxExtraMs} ms to a failover if a message takes ${delayMs} ms`, async () => {
       for (let seed = 1; seed <= times(10); seed++) {

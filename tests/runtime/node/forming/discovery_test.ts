@@ -95,7 +95,7 @@ class Deployment {
   }
 }
 
-describe("discoverCluster", () => {
+describe("discoverCluster", LANDING, () => {
   it("bootstraps only when all initial members answer, whatever the order of their lists", async () => {
     await using deployment = new Deployment();
     for (const name of ["c", "a"]) deployment.launch(name);

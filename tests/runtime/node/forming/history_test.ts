@@ -35,7 +35,7 @@ async function restore(fleet: Fleet, backup: Backup, ids: number[]): Promise<voi
   }
 }
 
-describe("the cluster id", () => {
+describe("the cluster id", LANDING, () => {
   it("is shared by all members and survives compaction and restarts", async () => {
     await using fleet = await Fleet.running();
     const { clusterId = "" } = fleet.node(1).status();
@@ -144,7 +144,7 @@ describe("the diagnosis", LANDING, () => {
   });
 });
 
-describe("a dead voter", () => {
+describe("a dead voter", LANDING, () => {
   it("is not needed for a quorum after a power failure in an idle cluster that has grown", async () => {
     await using fleet = await Fleet.running(1);
     await fleet.start(2);
@@ -232,7 +232,7 @@ describe("empty nodes", () => {
   });
 });
 
-describe("a new epoch", () => {
+describe("a new epoch", LANDING, () => {
   it("has a higher term and a new id each time the same backup is restored", LANDING, async () => {
     await using fleet = await Fleet.running();
     const backup = await backUp(fleet);

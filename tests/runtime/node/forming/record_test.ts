@@ -86,7 +86,7 @@ describe("versions", () => {
   });
 });
 
-describe("a membership change", () => {
+describe("a membership change", LANDING, () => {
   for (const via of [1, 2]) {
     it(`that would lose the live quorum is refused at node ${via} unless forced`, async () => {
       await using fleet = await Fleet.running();

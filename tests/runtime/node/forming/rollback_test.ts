@@ -19,7 +19,7 @@ async function rollBack(fleet: Fleet) {
   return real;
 }
 
-describe("a rolled-back data directory", () => {
+describe("a rolled-back data directory", LANDING, () => {
   it("stays refused when both nodes restart", async () => {
     await using fleet = await Fleet.running();
     await rollBack(fleet);
@@ -76,7 +76,7 @@ describe("a rolled-back data directory", () => {
   });
 });
 
-describe("an intact data directory", () => {
+describe("an intact data directory", LANDING, () => {
   it("is admitted after any number of restarts, observed or not", LANDING, async () => {
     await using fleet = await Fleet.running();
     for (const id of [1, 2, 3, 1, 2, 3]) await fleet.restart(id);

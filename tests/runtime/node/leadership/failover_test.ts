@@ -115,7 +115,7 @@ function runJobs(cluster: Cluster): { id: number; from: number; to: number }[] {
   return runs;
 }
 
-describe("when the leader is killed", () => {
+describe("when the leader is killed", LANDING, () => {
   // The close takes half a round trip. Then come the pre-vote, the vote, the leader's first entry and the write.
   it("a write at the successor takes four and a half round trips", async () => {
     await using cluster = await new Cluster(3, {}, 5).settle();
@@ -216,7 +216,7 @@ describe("when the leader is killed", () => {
   });
 });
 
-describe("while the leader lives", () => {
+describe("while the leader lives", LANDING, () => {
   it("one follower's broken connections change no term", async () => {
     await using cluster = await new Cluster(3).settle();
     for (const pipe of cluster.world.network.pipes) if (pipe.address === "node-2:1") pipe.close();

@@ -29,7 +29,7 @@ class Workers {
   }
 }
 
-describe("whileLeader", () => {
+describe("whileLeader", LANDING, () => {
   for (const [electionMs, heartbeatMs] of [[200, 100], [300, 100], [40, 20]]) {
     it(`runs without interruption with electionMs ${electionMs} and heartbeatMs ${heartbeatMs}`, async () => {
       const cluster = await ledByNode1(() => ({ electionMs, heartbeatMs }));
@@ -151,7 +151,7 @@ describe("whileLeader", () => {
   });
 });
 
-describe("a stalled leader", () => {
+describe("a stalled leader", LANDING, () => {
   for (const component of ["disk", "stateMachine"] as const) {
     it(`reports a hung ${component} and transfers leadership`, async () => {
       const sync = new Valve();

@@ -69,7 +69,7 @@ class StoredCounter extends Counter {
   }
 }
 
-describe("a cluster on small disks", () => {
+describe("a cluster on small disks", LANDING, () => {
   let cluster: Cluster;
   let disks: MemoryDisk[];
   let machines: StoredCounter[];

@@ -17,7 +17,7 @@ import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
 
-describe("at-most-once application", () => {
+describe("at-most-once application", LANDING, () => {
   it("reopens an idle session that idempotency keys have evicted", () =>
     withCluster(1, { sessions: { entries: 1_000, sessions: 2 } }, async (cluster) => {
       const node = await cluster.leader();

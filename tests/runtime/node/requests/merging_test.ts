@@ -7,6 +7,7 @@ import type { ProposeError } from "../../../../effects/runtime/node/contract/raf
 import type { CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { ledByNode1 } from "../faults.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
@@ -32,7 +33,7 @@ async function run(
   return { replies, applied: machines[id - 1].added.slice(1) };
 }
 
-describe("command merging", () => {
+describe("command merging", LANDING, () => {
   for (const [id, role] of [[1, "leader"], [2, "follower"]] as const) {
     it(`merges adjacent commands in order on a ${role}`, async () => {
       assertEquals(await run(id, (node) => [1, 2, -1, 3, 4].map((by) => node.propose(by))), {

@@ -7,6 +7,7 @@ import { right } from "../../../support/either.ts";
 import type { Cluster, Wishes } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { ledByNode1, skewedClock } from "../faults.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 const YEAR_MS = 365 * 86_400_000;
 
@@ -51,7 +52,7 @@ async function setUp(leaseReads = false) {
   return { cluster, errors, isHeld, lock, restart, warnings };
 }
 
-describe("one wrong clock", () => {
+describe("one wrong clock", LANDING, () => {
   for (const errorMs of [YEAR_MS, -YEAR_MS]) {
     for (const [wrong, down] of [[1, 0], [1, 3], [2, 3]]) {
       it(`changes no expiry: node ${wrong} is ${errorMs > 0 ? "ahead" : "behind"}, ${down ? 2 : 3} nodes run`, async () => {

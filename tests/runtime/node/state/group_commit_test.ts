@@ -6,6 +6,7 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import { right } from "../../../support/either.ts";
 import type { Cluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
+import { LANDING } from "../../../support/tiers.ts";
 
 /** A cluster whose leader has just started an fsync that takes `syncMs`. */
 async function duringFsync(syncMs: number): Promise<Cluster> {
@@ -21,7 +22,7 @@ async function duringFsync(syncMs: number): Promise<Cluster> {
   return cluster;
 }
 
-describe("forwarded writes", () => {
+describe("forwarded writes", LANDING, () => {
   it("share the leader's next batch, and each gets its own reply", async () => {
     const cluster = await ledByNode1();
     cluster.network.set({ minDelayMs: 2, maxDelayMs: 2 });

@@ -10,7 +10,7 @@ async function settled(setup: Setup = {}): Promise<JobCluster> {
   return await (await cluster.start()).settle();
 }
 
-describe("leaseEndsOnDisconnect", () => {
+describe("leaseEndsOnDisconnect", LANDING, () => {
   it("resumes the job and the writes after a kill within a few round trips", LANDING, async () => {
     await using cluster = await settled();
     const written = cluster.timeWrite(cluster.followers[1]);
