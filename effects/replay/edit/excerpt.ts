@@ -5,6 +5,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { attempt } from "../../runtime/problem.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
 import { isFromPeer } from "../common/message_origin.ts";
+import { RECORDED_HEADER } from "../message_log/native/log_line.ts";
 import { replayLogs } from "../message_log/read_log.ts";
 import { partsOf, type Tries } from "./minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
@@ -44,9 +45,13 @@ export async function shrinkToExcerpt(
   // A violation that argues from a missing message could otherwise be replaced by one that a removal has made.
   const quoted = new Set(all.filter((line) => isWithin(0, line)));
   const unsent = countUnsent(target);
+  // Without its header, a file would be checked only in part, and could not be appended to another.
+  const beginsWithHeader = ({ lines }: LogFile): boolean => RECORDED_HEADER.test(lines[0] ?? "");
+  const recorded = new Set(files.filter(beginsWithHeader).map(({ name }) => name));
   let best: readonly Line[] = all;
   const isEnough = async (lines: readonly Line[]): Promise<boolean> => {
     if (tries.over || lines.length >= best.length) return false;
+    if (filesOf(lines).some((file) => recorded.has(file.name) && !beginsWithHeader(file))) return false;
     tries.take(best.length, Math.ceil(lines.length / LINES_PER_TRY));
     if (!await hasFindings(target, unsent, filesOf(lines))) return false;
     best = lines;
