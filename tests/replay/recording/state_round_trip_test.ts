@@ -33,8 +33,7 @@ import { MESSAGES } from "../../runtime/wire/samples.ts";
 import type { NodeRunStep } from "./instant_cluster.ts";
 import { nodeRunsOf, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
 import { follower, leader } from "../../core/nodes.ts";
-import { releaseTest } from "../../support/tiers.ts";
-import { times } from "../../support/times.ts";
+import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
 class VariantCoverage {
@@ -84,7 +83,7 @@ function isInflights(value: object): value is Inflights {
 
 /** Runs with the rules of a running node, which have leases, promises and successors. */
 const RULED_RUNS = NODE_PROFILES.flatMap((profile) =>
-  fc.sample(fc.tuple(nodeSetups, schedules(profile, 60)), { seed: 1, numRuns: times(20, 1) })
+  fc.sample(fc.tuple(nodeSetups, schedules(profile, 60)), { seed: 1, numRuns: runsReleaseTests ? 20 : 1 })
 ).flatMap(([setup, actions]) => nodeRunsOf(setup, actions));
 
 /** Random runs never ask for short promises. */
@@ -98,7 +97,7 @@ const WITH_SHORT_PROMISES: readonly Node[] = [
 /** One state of each kind, so that rare kinds are sampled as often as common ones. Every long run needs all kinds. */
 const POOL: readonly Node[] = [
   ...new Map(
-    [...randomNodeRuns(times(150, 1), 60).flat(), ...RULED_RUNS].flatMap(({ steps }) => steps)
+    [...randomNodeRuns(runsReleaseTests ? 150 : 1, 60).flat(), ...RULED_RUNS].flatMap(({ steps }) => steps)
       .map(({ after }) => [kindOf(after), after]),
   ).values(),
 ];
