@@ -1,7 +1,14 @@
 // Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
 // time. Messages constrain the offsets, because none is received before it is sent.
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Track, TrackRun } from "./track.ts";
+
+/** A run, or a part of one. All its steps get the same offset. */
+export interface ClockRun extends Pick<TrackRun, "afterLast" | "began" | "end" | "first" | "isExact" | "run"> {
+  /** The time of its first step, if it continues a run after a jump in the times. */
+  readonly resumesAt?: number;
+}
 
 /** A send and a receipt that certainly belong to the same message. */
 export interface SendReceivePair {
@@ -62,9 +69,32 @@ function estimateTickMs(
   return ticks === 0 ? 0 : (times[afterLast - 1] - times[first]) / ticks;
 }
 
+/** Aligning takes quadratic time in the number of parts, so only the largest jumps of a run divide it. */
+const MAX_JUMPS = 8;
+
+/**
+ * Divides a run where its times jump. A message log usually has wall-clock times, so the clock may have been set there.
+ * If the process has only stalled, the messages allow both parts to keep one offset.
+ */
+export function splitAtJumps(run: ClockRun, times: Float64Array): readonly ClockRun[] {
+  const sizeAt = (local: number): number => Math.abs(times[local] - times[local - 1]);
+  const jumps: number[] = [];
+  for (let local = run.first + 1; run.isExact && local < run.afterLast; local++) {
+    const gapMs = times[local] - times[local - 1];
+    if (gapMs < 0 || gapMs >= THRESHOLDS.lateTickMs) jumps.push(local);
+  }
+  const largest = jumps.sort((a, b) => sizeAt(b) - sizeAt(a)).slice(0, MAX_JUMPS).sort((a, b) => a - b);
+  return [run.first, ...largest].map((first, i) => ({
+    ...run,
+    first,
+    afterLast: largest.at(i) ?? run.afterLast,
+    ...i > 0 && { resumesAt: times[first] },
+  }));
+}
+
 /** Returns the offset from each run's clock to the shared clock. `runs` lists each track's runs in order. */
 export function clockOffsets(
-  runs: readonly TrackRun[],
+  runs: readonly ClockRun[],
   lasts: readonly number[],
   before: readonly (number | null)[],
   pairs: Iterable<SendReceivePair>,
@@ -86,7 +116,7 @@ export function clockOffsets(
  * processed first. `firsts` holds the index of each track's first run.
  */
 export function alignToMedianClock(
-  runs: readonly TrackRun[],
+  runs: readonly ClockRun[],
   firsts: readonly number[],
   offsets: readonly number[],
 ): readonly number[] {
@@ -147,25 +177,27 @@ function nextRunToAlign(
 
 function estimateOffset(
   run: number,
-  runs: readonly TrackRun[],
+  runs: readonly ClockRun[],
   lasts: readonly number[],
   before: readonly (number | null)[],
   offsets: readonly number[],
   ways: ReadonlyMap<number, LinkDelay>,
 ): number {
   const previous = before[run];
+  const { began, isExact = false, resumesAt } = runs[run];
+  const followsJump = previous !== null && resumesAt !== undefined;
   // A run keeps its clock across a gap in the recording.
-  if (previous !== null && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
+  if (previous !== null && !followsJump && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
     return offsets[previous];
   }
   const bounds: OffsetBounds = { min: -Infinity, max: Infinity };
-  if (previous !== null) bounds.min = offsets[previous] + lasts[previous];
+  if (previous !== null) bounds.min = offsets[previous] + lasts[previous] - (resumesAt ?? 0);
   for (const [other, { back, there }] of ways) {
     if (Number.isNaN(offsets[other])) continue;
     bounds.min = Math.max(bounds.min, offsets[other] - back);
     bounds.max = Math.min(bounds.max, offsets[other] + there);
   }
-  return clampToBounds(bounds, runs[run].began, runs[run].isExact ?? false);
+  return clampToBounds(bounds, followsJump ? offsets[previous] : began, isExact);
 }
 
 /**

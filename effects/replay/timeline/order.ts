@@ -4,11 +4,18 @@
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
 import { lastUpTo } from "../common/binary_search.ts";
-import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
+import {
+  alignToMedianClock,
+  clockOffsets,
+  type ClockRun,
+  localTimes,
+  type SendReceivePair,
+  splitAtJumps,
+} from "./clocks.ts";
 import { pushTo } from "../common/push_to.ts";
 import type { OrderedPlace } from "../recording/record.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
-import { NO_KEY, type Track, type TrackRun } from "./track.ts";
+import { NO_KEY, type Track } from "./track.ts";
 
 /** All steps in one order. */
 export interface StepOrder {
@@ -77,33 +84,65 @@ function sharedTimes(
   known: OrderOptions,
 ): readonly Float64Array<ArrayBuffer>[] {
   const times = tracks.map(localTimes);
-  const runs: TrackRun[] = [];
-  const before: (number | null)[] = [];
-  const lasts: number[] = [];
-  const bases: number[] = [];
-  tracks.forEach((track, t) => {
-    bases.push(runs.length);
-    track.runs.forEach((run, i) => {
-      before.push(i === 0 ? null : runs.length - 1);
-      lasts.push(run.afterLast > run.first ? times[t][run.afterLast - 1] : 0);
-      runs.push(run);
-    });
-  });
-  const offsets = alignToMedianClock(
-    runs,
-    bases,
-    clockOffsets(runs, lasts, before, unambiguousPairs(tracks, sends, { times, bases, ...known })),
-  );
-  runs.forEach((run, i) => run.aheadMs = run.began === null ? null : Math.round(run.began - offsets[i]));
-  tracks.forEach((track, t) => {
-    let last = -Infinity;
-    track.runs.forEach(({ first, afterLast }, i) => {
-      for (let at = first; at < afterLast; at++) {
-        times[t][at] = last = Math.max(last, times[t][at] + offsets[bases[t] + i]);
-      }
+  const align = (parts: Alignment["parts"]): Alignment => alignParts(tracks, sends, { ...known, parts, times });
+  const whole = align(tracks.map(({ runs }) => runs));
+  // A jump in the times is a stall, unless the messages contradict that.
+  const split = whole.contradictions === 0
+    ? whole
+    : align(tracks.map(({ runs }, t) => runs.flatMap((run) => splitAtJumps(run, times[t]))));
+  const { offsets, parts } = split.contradictions < whole.contradictions ? split : whole;
+  tracks.forEach(({ runs }, t) => {
+    let [last, position] = [-Infinity, -1];
+    parts[t].forEach(({ afterLast, began, first, resumesAt }, i) => {
+      const run = runs[resumesAt === undefined ? ++position : position];
+      const aheadMs = began === null ? null : Math.round(began - offsets[t][i]);
+      // No single difference describes a clock that was set during the run.
+      if (resumesAt === undefined) run.aheadMs = aheadMs;
+      else if (Math.abs(offsets[t][i] - offsets[t][i - 1]) > TIME_TOLERANCE_MS.exact) run.aheadMs = null;
+      for (let at = first; at < afterLast; at++) times[t][at] = last = Math.max(last, times[t][at] + offsets[t][i]);
     });
   });
   return times;
+}
+
+interface Alignment {
+  /** For each track, the parts that have an offset of their own, and their offsets to the shared clock. */
+  readonly parts: readonly (readonly ClockRun[])[];
+  readonly offsets: readonly (readonly number[])[];
+  /** The number of messages that still arrive before they are sent, and of steps that precede the previous one. */
+  readonly contradictions: number;
+}
+
+interface AlignmentInput extends OrderOptions, Pick<Alignment, "parts"> {
+  /** The times of each track on its own clock. */
+  readonly times: readonly Float64Array[];
+}
+
+function alignParts(tracks: readonly Track[], sends: SendIndex, input: AlignmentInput): Alignment {
+  const { isExact, parts, times } = input;
+  const runs: ClockRun[] = [];
+  const before: (number | null)[] = [];
+  const lasts: number[] = [];
+  const bases: number[] = [];
+  const toleranceMs = isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse;
+  let contradictions = 0;
+  parts.forEach((own, t) => {
+    bases.push(runs.length);
+    own.forEach((run, i) => {
+      before.push(i === 0 ? null : runs.length - 1);
+      lasts.push(run.afterLast > run.first ? times[t][run.afterLast - 1] : 0);
+      runs.push(run);
+      for (let at = run.first + 1; at < run.afterLast; at++) {
+        if (times[t][at] < times[t][at - 1] - toleranceMs) contradictions++;
+      }
+    });
+  });
+  const pairs = (): Iterable<SendReceivePair> => unambiguousPairs(tracks, sends, { ...input, bases });
+  const offsets = alignToMedianClock(runs, bases, clockOffsets(runs, lasts, before, pairs()));
+  for (const { from, received, sent, to } of pairs()) {
+    if (received + offsets[to] < sent + offsets[from] - toleranceMs) contradictions++;
+  }
+  return { parts, offsets: parts.map(({ length }, t) => offsets.slice(bases[t], bases[t] + length)), contradictions };
 }
 
 /**
@@ -113,14 +152,11 @@ function sharedTimes(
 function* unambiguousPairs(
   tracks: readonly Track[],
   sends: SendIndex,
-  { bases, isExact, keys, times }: OrderOptions & {
-    readonly times: readonly Float64Array[];
-    readonly bases: readonly number[];
-  },
+  { bases, isExact, keys, parts, times }: AlignmentInput & { readonly bases: readonly number[] },
 ): Generator<SendReceivePair> {
   const counts = new Int32Array(keys);
   for (const [t, track] of tracks.entries()) {
-    for (const [r, { first, afterLast }] of track.runs.entries()) {
+    for (const [r, { first, afterLast }] of parts[t].entries()) {
       for (let local = first; local < afterLast; local++) {
         const key = track.receives.at(local);
         if (key === NO_KEY || (isExact && track.isAmbiguous(key))) continue;
@@ -129,7 +165,7 @@ function* unambiguousPairs(
         const sender = sends.trackOf(message);
         if (sender === t) continue;
         const sentAt = sends.localOf(message);
-        const { runs } = tracks[sender];
+        const runs = parts[sender];
         const run = lastUpTo(runs.length, (i) => runs[i].first, sentAt);
         yield { from: bases[sender] + run, sent: times[sender][sentAt], to: bases[t] + r, received: times[t][local] };
       }

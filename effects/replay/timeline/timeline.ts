@@ -132,7 +132,7 @@ export interface TimelineRun {
   readonly outbox: Outbox;
   /**
    * How far the node's wall clock was ahead of the cluster median at startup, in milliseconds, estimated from messages.
-   * Null if the recording has no wall-clock time.
+   * Null if the recording has no wall-clock time, or if the clock was set during the run.
    */
   readonly aheadMs?: number | null;
   /** How the run ended. */

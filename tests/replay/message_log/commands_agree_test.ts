@@ -16,6 +16,7 @@ import {
   type ExampleMistake,
   type Fault,
   hostThat,
+  START_MS,
   storm,
   TICK_MS,
   TimedCluster,
@@ -78,6 +79,7 @@ for (const [name, mistake] of Object.entries({ "is correct": {}, ...MISTAKES }))
 
 landingTest("all commands agree if a process restarts in its former state, with another clock", async () => {
   await assertAgreement(filePerNode(recordRun(20)), "seed 20");
+  assertEquals(await assertAgreement(filePerNode(recordRun(20, MISTAKES["restarts node 1 empty"])), "seed 20"), true);
 });
 
 landingTest("all commands agree on a hint that depends on the order of concurrent steps", async () => {
@@ -111,7 +113,8 @@ function isNear(a: number, b: number): boolean {
 }
 
 /** Whether the injected faults make a finding true. Findings about symptoms, such as slow writes, need no fault. */
-function isTrue({ cause, from, to }: Finding, { faults, options }: TimedCluster, isShared: boolean): boolean {
+function isTrue({ cause, from, to }: Finding, cluster: TimedCluster, isShared: boolean): boolean {
+  const { faults } = cluster;
   const end = to ?? Infinity;
   const within = (kind: Fault["kind"], node: number): readonly Fault[] =>
     faults.filter((one) => one.kind === kind && one.node === node && one.from < end && one.to > from);
@@ -129,7 +132,7 @@ function isTrue({ cause, from, to }: Finding, { faults, options }: TimedCluster,
       return pauses.length > 0 && isNear(pauses[0].from, from) && isNear(pauses.at(-1)!.to, end);
     }
     case "ClockDiffers":
-      return !isShared && isNear(cause.byMs, options.skews?.get(cause.node) ?? 0);
+      return !isShared && [from, end].every((at) => isNear(cause.byMs, cluster.aheadMs(cause.node, at)));
     case "Cut":
     case "LostMessages":
       return [...cause.senders, ...cause.receivers].some((node) => within("partition", node).length > 0);
@@ -192,6 +195,16 @@ for (const mistake of [null, "steps a stale state after an await"] as const) {
     assertEquals([...kinds].sort(), ["crash", "partition", "pause"]);
   });
 }
+
+landingTest("explain takes a clock that is set during the run for no other fault", async () => {
+  for (const seed of seeds(times(40, 2))) {
+    const byMs = [-60_000, 3_600_000, -2_500, 2_500][seed % 4];
+    const cluster = await storm(seed, {
+      clockJump: { node: 1 + seed % 3, at: START_MS + 4_000 + seed * 1_733 % 20_000, byMs },
+    });
+    await assertIncidents(cluster, false, `seed ${seed}`);
+  }
+});
 
 landingTest(
   "explain reports no cut for a time in which the link carried messages, also on a lossy network",

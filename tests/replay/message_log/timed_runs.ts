@@ -89,6 +89,8 @@ export interface TimedOptions {
   readonly snapshotEvery?: number;
   /** By node, how far its clock is ahead. */
   readonly skews?: ReadonlyMap<number, number>;
+  /** A node whose clock is set forward or back while it runs, as by NTP. `at` is in the time of the shared log. */
+  readonly clockJump?: { readonly node: number; readonly at: number; readonly byMs: number };
   /** Whether each node states a digest of its state machine after each command. */
   readonly statesDigests?: boolean;
   /** The share of messages that the network loses at random. */
@@ -130,6 +132,12 @@ export class TimedCluster {
 
   host(id: number): Host | undefined {
     return this.#running.get(id)?.host;
+  }
+
+  /** How far the node's clock is ahead at a time of the shared log. */
+  aheadMs(id: number, at: number): number {
+    const { clockJump, skews } = this.options;
+    return (skews?.get(id) ?? 0) + (clockJump?.node === id && at >= clockJump.at ? clockJump.byMs : 0);
   }
 
   /** A node that cannot start stays down. */
@@ -234,7 +242,7 @@ export class TimedCluster {
   }
 
   #newLog(id: number): typeof step {
-    const now = (): number => this.now + (this.options.skews?.get(id) ?? 0);
+    const now = (): number => this.now + this.aheadMs(id, this.now);
     return recordLog({ now, write: (line) => this.#fileOf(id).push(line), step: this.#sharedLog.step }).step;
   }
 
