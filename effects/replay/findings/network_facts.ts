@@ -108,7 +108,7 @@ function* lossFacts(
 function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedCluster): Iterable<TimedCause> {
   const { span: whole, timeoutMs } = cluster;
   const { heard } = link;
-  for (const [next, parts] of groupBy(silences, ({ to }) => countUpTo(heard.length, (i) => heard[i], to - 1))) {
+  for (const [next, parts] of groupBy(silences, ({ to }) => arrivalsUpTo(link, to - 1))) {
     const span = enclosingSpan(parts);
     if (lengthOf(span) < timeoutMs) continue;
     const healed = heard[next] ?? Infinity;
@@ -125,11 +125,11 @@ function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedClust
  * its promise is stored (`promise_record.ts`), so the responses of its reducer never arrive. And in a flood of identical
  * messages, a slight error of the clocks makes one arrival look like a duplicate, and one message look lost.
  */
-function substitutesIn({ steps, timeline }: RecordedCluster, { from, heard, to }: Link, span: Span): number {
+function substitutesIn({ steps, timeline }: RecordedCluster, link: Link, span: Span): number {
+  const { from, to } = link;
   const receipts = [...stepsWhere(timeline, { ...stepsDuring(timeline, span), node: to })]
     .filter((step) => steps.from[step - 1] === from && timeAt(timeline, step) > span.from);
-  const heardUpTo = (at: number): number => countUpTo(heard.length, (i) => heard[i], at);
-  return Math.max(0, receipts.length - (heardUpTo(span.to) - heardUpTo(span.from)));
+  return Math.max(0, receipts.length - (arrivalsUpTo(link, span.to) - arrivalsUpTo(link, span.from)));
 }
 
 /** Whether the messages of a silence all arrived, and one by one. After a partition they arrive at once, if at all. */
@@ -240,6 +240,10 @@ function waysOf({ from, to }: Link): Ways {
 function delaysOf({ received, sent }: Link, { from, to }: Span): readonly number[] {
   const [first, end] = [from - 1, to].map((at) => countUpTo(sent.length, (i) => sent[i], at));
   return received.slice(first, end).map((at, i) => at - sent[first + i]);
+}
+
+function arrivalsUpTo({ heard }: Link, at: number): number {
+  return countUpTo(heard.length, (i) => heard[i], at);
 }
 
 function hasPromptMessage(link: Link, sentDuring: Span): boolean {
