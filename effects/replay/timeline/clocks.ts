@@ -92,7 +92,7 @@ export function splitAtJumps(run: ClockRun, times: Float64Array): readonly Clock
   }));
 }
 
-/** Returns the offset from each run's clock to the shared clock. `runs` lists each track's runs in order. */
+/** Returns the offset from each run's clock to the median wall clock. `runs` lists each track's runs in order. */
 export function clockOffsets(
   runs: readonly ClockRun[],
   lasts: readonly number[],
@@ -100,32 +100,40 @@ export function clockOffsets(
   pairs: Iterable<SendReceivePair>,
 ): readonly number[] {
   const ways = linkDelaysOf(runs.length, pairs);
+  const offsets = offsetsFromFirstRun(runs, lasts, before, ways);
+  // A wrong clock must not become the reference just because it was processed first.
+  const ahead = runs
+    .flatMap(({ began }, i) => began === null || before[i] !== null || ways[i].size === 0 ? [] : [began - offsets[i]])
+    .sort((a, b) => a - b);
+  const shift = ahead[(ahead.length - 1) >> 1] ?? 0;
+  if (Math.abs(shift) < MIN_CLOCK_ERROR_MS) return offsets;
+  // A run that its messages do not date was placed by its own clock, and must not be shifted with the others.
+  const reference = ways.findIndex(({ size }) => size > 0);
+  const corrected = offsetsFromFirstRun(
+    runs.with(reference, { ...runs[reference], began: offsets[reference] + shift }),
+    lasts,
+    before,
+    ways,
+  );
+  const shifted = offsets.map((offset) => offset + shift);
+  return shifted.every((offset, i) => Math.abs(offset - corrected[i]) < THRESHOLDS.lateTickMs) ? shifted : corrected;
+}
+
+function offsetsFromFirstRun(
+  runs: readonly ClockRun[],
+  lasts: readonly number[],
+  before: readonly (number | null)[],
+  ways: readonly ReadonlyMap<number, LinkDelay>[],
+): readonly number[] {
   const offsets = new Array<number>(runs.length).fill(NaN);
   /** Whether each run exchanged messages with a run whose offset is known. */
   const talks = new Array<boolean>(runs.length).fill(false);
   for (let placed = 0; placed < runs.length; placed++) {
     const next = nextRunToAlign(offsets, talks, before);
-    offsets[next] = estimateOffset(next, runs, lasts, before, offsets, ways[next]);
+    offsets[next] = estimateOffset(next, runs, lasts, before, offsets, ways);
     for (const other of ways[next].keys()) talks[other] = true;
   }
   return offsets;
-}
-
-/**
- * Shifts all offsets to the median wall clock, so that a wrong clock does not become the reference just because it was
- * processed first. `firsts` holds the index of each track's first run.
- */
-export function alignToMedianClock(
-  runs: readonly ClockRun[],
-  firsts: readonly number[],
-  offsets: readonly number[],
-): readonly number[] {
-  const ahead = firsts.flatMap((first) => {
-    const began = runs[first]?.began ?? null;
-    return began === null ? [] : [began - offsets[first]];
-  }).sort((a, b) => a - b);
-  const max = ahead[(ahead.length - 1) >> 1] ?? 0;
-  return Math.abs(max) < MIN_CLOCK_ERROR_MS ? offsets : offsets.map((offset) => offset + max);
 }
 
 /** Smaller clock differences are ignored. */
@@ -181,7 +189,7 @@ function estimateOffset(
   lasts: readonly number[],
   before: readonly (number | null)[],
   offsets: readonly number[],
-  ways: ReadonlyMap<number, LinkDelay>,
+  ways: readonly ReadonlyMap<number, LinkDelay>[],
 ): number {
   const previous = before[run];
   const { began, isExact = false, resumesAt } = runs[run];
@@ -192,12 +200,21 @@ function estimateOffset(
   }
   const bounds: OffsetBounds = { min: -Infinity, max: Infinity };
   if (previous !== null) bounds.min = offsets[previous] + lasts[previous] - (resumesAt ?? 0);
-  for (const [other, { back, there }] of ways) {
-    if (Number.isNaN(offsets[other])) continue;
-    bounds.min = Math.max(bounds.min, offsets[other] - back);
-    bounds.max = Math.min(bounds.max, offsets[other] + there);
+  for (const [other, { back }] of ways[run]) {
+    if (!Number.isNaN(offsets[other])) bounds.min = Math.max(bounds.min, offsets[other] - back);
   }
-  return clampToBounds(bounds, followsJump ? offsets[previous] : began, isExact);
+  // A part may send nothing that dates it, but it must end before the later parts of its run.
+  for (let part = run, jumpsMs = 0; !Number.isNaN(jumpsMs); part++) {
+    for (const [other, { there }] of ways[part]) {
+      if (!Number.isNaN(offsets[other])) bounds.max = Math.min(bounds.max, offsets[other] + there + jumpsMs);
+    }
+    jumpsMs += (runs.at(part + 1)?.resumesAt ?? NaN) - lasts[part];
+  }
+  if (followsJump) return clampToBounds(bounds, offsets[previous], isExact);
+  // A clock that was wrong before a restart is still wrong, unless the messages decide.
+  const errorMs = previous === null ? NaN : (runs[previous].began ?? NaN) - offsets[previous];
+  const keepsError = Math.abs(errorMs) >= MIN_CLOCK_ERROR_MS && bounds.max - bounds.min >= MIN_CLOCK_ERROR_MS;
+  return clampToBounds(bounds, keepsError && began !== null ? began - errorMs : began, isExact);
 }
 
 /**

@@ -4,14 +4,7 @@
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
 import { lastUpTo } from "../common/binary_search.ts";
-import {
-  alignToMedianClock,
-  clockOffsets,
-  type ClockRun,
-  localTimes,
-  type SendReceivePair,
-  splitAtJumps,
-} from "./clocks.ts";
+import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";
 import { pushTo } from "../common/push_to.ts";
 import type { OrderedPlace } from "../recording/record.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
@@ -84,12 +77,14 @@ function sharedTimes(
   known: OrderOptions,
 ): readonly Float64Array<ArrayBuffer>[] {
   const times = tracks.map(localTimes);
-  const align = (parts: Alignment["parts"]): Alignment => alignParts(tracks, sends, { ...known, parts, times });
-  const whole = align(tracks.map(({ runs }) => runs));
+  const input = { ...known, times };
+  const whole = alignParts(tracks, sends, { ...input, parts: tracks.map(({ runs }) => runs), usesFirstCopies: false });
   // A jump in the times is a stall, unless the messages contradict that.
-  const split = whole.contradictions === 0
-    ? whole
-    : align(tracks.map(({ runs }, t) => runs.flatMap((run) => splitAtJumps(run, times[t]))));
+  const split = whole.contradictions === 0 ? whole : alignParts(tracks, sends, {
+    ...input,
+    parts: tracks.map(({ runs }, t) => runs.flatMap((run) => splitAtJumps(run, times[t]))),
+    usesFirstCopies: true,
+  });
   const { offsets, parts } = split.contradictions < whole.contradictions ? split : whole;
   tracks.forEach(({ runs }, t) => {
     let [last, position] = [-Infinity, -1];
@@ -116,6 +111,8 @@ interface Alignment {
 interface AlignmentInput extends OrderOptions, Pick<Alignment, "parts"> {
   /** The times of each track on its own clock. */
   readonly times: readonly Float64Array[];
+  /** Whether to pair the first of several identical messages too. A follower sends few others in a short part. */
+  readonly usesFirstCopies: boolean;
 }
 
 function alignParts(tracks: readonly Track[], sends: SendIndex, input: AlignmentInput): Alignment {
@@ -137,9 +134,11 @@ function alignParts(tracks: readonly Track[], sends: SendIndex, input: Alignment
       }
     });
   });
-  const pairs = (): Iterable<SendReceivePair> => unambiguousPairs(tracks, sends, { ...input, bases });
-  const offsets = alignToMedianClock(runs, bases, clockOffsets(runs, lasts, before, pairs()));
-  for (const { from, received, sent, to } of pairs()) {
+  const pairs = unambiguousPairs(tracks, sends, { ...input, bases });
+  const offsets = clockOffsets(runs, lasts, before, pairs);
+  for (
+    const { from, received, sent, to } of unambiguousPairs(tracks, sends, { ...input, bases, usesFirstCopies: true })
+  ) {
     if (received + offsets[to] < sent + offsets[from] - toleranceMs) contradictions++;
   }
   return { parts, offsets: parts.map(({ length }, t) => offsets.slice(bases[t], bases[t] + length)), contradictions };
@@ -152,7 +151,7 @@ function alignParts(tracks: readonly Track[], sends: SendIndex, input: Alignment
 function* unambiguousPairs(
   tracks: readonly Track[],
   sends: SendIndex,
-  { bases, isExact, keys, parts, times }: AlignmentInput & { readonly bases: readonly number[] },
+  { bases, isExact, keys, parts, times, usesFirstCopies }: AlignmentInput & { readonly bases: readonly number[] },
 ): Generator<SendReceivePair> {
   const counts = new Int32Array(keys);
   for (const [t, track] of tracks.entries()) {
@@ -160,7 +159,8 @@ function* unambiguousPairs(
       for (let local = first; local < afterLast; local++) {
         const key = track.receives.at(local);
         if (key === NO_KEY || (isExact && track.isAmbiguous(key))) continue;
-        const message = sends.certain(key, counts[key]++, !isExact);
+        const nth = counts[key]++;
+        const message = sends.certain(key, nth, !isExact || (usesFirstCopies && nth === 0));
         if (message === NO_MESSAGE) continue;
         const sender = sends.trackOf(message);
         if (sender === t) continue;
