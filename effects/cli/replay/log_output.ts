@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "../../replay/edit/logged_details.ts";
 import type { RunEvent } from "../../replay/edit/run_events.ts";
-import { writeLog } from "../../replay/edit/write_log.ts";
+import { type LogStyle, writeLog } from "../../replay/edit/write_log.ts";
 import type { Findings } from "../../replay/message_log/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
@@ -20,15 +20,22 @@ export function logOf(
 ): Iterable<string> {
   const logs = findingsBehind(recordings);
   const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
-  function* linesOf(isByProcess: boolean): Generator<string> {
+  function* linesOf(style: Partial<LogStyle>): Generator<string> {
     const all = withAppliedCommands(withRepeatedStates(events(), timeline, logs), timeline, logs);
-    const ordered = isByProcess ? asLoggedByProcesses(all, timeline, logs) : all;
-    for (const { text } of writeLog(ordered, { hasTimes: true, isByProcess, startsLate })) yield text;
+    const ordered = style.isByProcess ? asLoggedByProcesses(all, timeline, logs) : all;
+    for (const { text } of writeLog(ordered, { ...style, hasTimes: true, startsLate })) yield text;
   }
-  if (!logs.some(({ story }) => story.isJoined)) return linesOf(false);
-  const [shared, byProcess] = [[...linesOf(false)], [...linesOf(true)]];
-  const verdict = verdictOf(shared);
-  return verdict === kindsIn(logs) || verdict === verdictOf(byProcess) ? shared : byProcess;
+  if (!logs.some(({ story }) => story.isJoined)) return linesOf({});
+  const tried: { readonly lines: readonly string[]; readonly verdict: string }[] = [];
+  for (const style of [{}, { isByProcess: true }, { isByProcess: true, attachesEmptyRestarts: true }]) {
+    const lines = [...linesOf(style)];
+    const verdict = verdictOf(lines);
+    if (verdict === kindsIn(logs)) return lines;
+    tried.push({ lines, verdict });
+  }
+  // A fork may have other findings than its original.
+  const [shared, byProcess] = tried;
+  return (shared.verdict === byProcess.verdict ? shared : byProcess).lines;
 }
 
 function verdictOf(lines: readonly string[]): string {

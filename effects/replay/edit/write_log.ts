@@ -4,6 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
+import { isEmpty } from "../message_log/join/process_log.ts";
 import { MAX_TICKS } from "../message_log/native/log_reader.ts";
 import { LogWriter } from "../message_log/native/log_writer.ts";
 import { Message } from "../message_log/native/message.ts";
@@ -21,6 +22,11 @@ export interface LogStyle {
    * where a process has lost its last lines.
    */
   readonly isByProcess?: boolean;
+  /**
+   * Whether a restart without data continues the piece of the previous process. A reader may otherwise take it for the
+   * node's first process, because files can be concatenated in any order.
+   */
+  readonly attachesEmptyRestarts?: boolean;
 }
 
 export interface WrittenLine {
@@ -40,7 +46,7 @@ export function* writeLog(events: Iterable<RunEvent>, style: LogStyle): Generato
 
 /** Like `recordLog`, writes a state only when the node takes a step in it. */
 function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<WrittenLine> {
-  const { hasTimes, isByProcess, mergesTicks, startsLate } = style;
+  const { attachesEmptyRestarts, hasTimes, isByProcess, mergesTicks, startsLate } = style;
   const timeOf = ({ at }: RunEvent): number | null => hasTimes && at !== null ? Math.round(at) : null;
   const states = new Map<NodeId, StateEvent>();
   const ticks = new Map<NodeId, StepEvent[]>();
@@ -67,7 +73,9 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
     } else {
       const state = states.get(node);
       states.delete(node);
-      if (isByProcess && state?.type === "restart") writer = new LogWriter();
+      if (isByProcess && state?.type === "restart" && !(attachesEmptyRestarts && isEmpty(state.state))) {
+        writer = new LogWriter();
+      }
       if (state !== undefined) {
         for (const text of writer.begin(state.state, timeOf(event), startsLate)) {
           yield { text, event: state, last: state };
