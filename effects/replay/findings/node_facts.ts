@@ -5,7 +5,7 @@ import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "../../runtime/d
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { describeMessage, describeObjection } from "../common/describe.ts";
-import { lastSignOfLife, SHUTDOWN_MS, type Uptime } from "../timeline/index/runs.ts";
+import { lastSignOfLife, laterRun, runAt, SHUTDOWN_MS, type Uptime } from "../timeline/index/runs.ts";
 import {
   findStep,
   hasTicks,
@@ -16,6 +16,7 @@ import {
   timeAt,
   typeAt,
 } from "../timeline/index/steps.ts";
+import { jumpsOf } from "../timeline/packed_timeline.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 
@@ -156,7 +157,10 @@ export function* slowSyncs(
   const { columns: { at, cause, node }, nodes } = timeline;
   const stalls = nodes.map((id) => uptimes.get(id)?.flatMap((uptime) => uptime.stalls) ?? []);
   const lastDurable = nodes.map(() => -Infinity);
+  const jumps = new Set(jumpsOf(timeline));
   for (let i = 0; i < at.length; i++) {
+    // A host that steps an old state queues the same writes again, and most of them end without a message.
+    if (jumps.has(i + 1)) lastDurable[node[i]] = at[i];
     const write = cause[i] - 1;
     if (write < 0 || node[write] !== node[i]) continue;
     // A write first waits for the fsync before it.
@@ -245,15 +249,21 @@ export function* fullDisks({ span, timeline, timeoutMs }: RecordedCluster): Iter
   }
 }
 
-/** Inputs that the reducer rejected, one fact per node and reason. */
-export function invalidInputs({ timeline }: RecordedCluster): Iterable<TimedCause> {
+/** Inputs that the reducer rejected, one fact per node and reason, and one for each outage that they cause. */
+export function invalidInputs({ timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
   const facts = new Map<string, TimedCause>();
   for (const [{ message, node, number }, { reason, type }] of objectionsIn(timeline)) {
-    if (type === "Fault" && timeline.runs.some(({ last, why }) => last === number && why !== undefined)) continue;
+    const run = type === "Fault" ? runAt(timeline, number) : null;
+    if (run?.last === number && run.why !== undefined) continue;
     const what = `${describeObjection(reason)} (${describeMessage(message)})`;
     const [key, at] = [`${node} ${type} ${reason.type}`, timeAt(timeline, number)];
     const cause = { type: "Refused", node, what, stopped: type === "Fault" } as const;
-    facts.set(key, { cause, from: at, ...facts.get(key), to: at });
+    // This fact replaces that of the crash which the fault causes, so it lasts until the restart.
+    const restart = run?.end === "cut" && timeAt(timeline, run.last) - at < timeoutMs
+      ? laterRun(timeline, run)
+      : undefined;
+    const own = restart === undefined ? key : `${key} ${restart.first}`;
+    facts.set(own, { cause, from: at, ...facts.get(own), to: timeAt(timeline, restart?.first ?? number) });
   }
   return facts.values();
 }

@@ -90,6 +90,8 @@ landingTest("all commands agree on a hint that depends on the order of concurren
 landingTest("all commands agree on a restart that a concatenation of the files would hide", async () => {
   const files = filePerNode(recordRun(19, MISTAKES["restarts node 1 empty"]));
   assertEquals(await assertAgreement(files, "seed 19"), true);
+  const killed = filePerNode(withLostEndings(recordRun(41, MISTAKES["restarts node 1 empty"]), 41));
+  assertEquals(await assertAgreement(killed, "seed 41"), true);
 });
 
 for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
@@ -125,6 +127,9 @@ function isTrue({ cause, from, to }: Finding, cluster: TimedCluster, isShared: b
         return crashes.length > 0 && isNear(crashes[0].from, from) && isNear(crashes.at(-1)!.to, end) &&
           (cause.others !== undefined || crashes.length >= cause.times);
       });
+    case "Refused":
+      return !cause.stopped ||
+        faults.some((one) => one.kind === "crash" && one.node === cause.node && isNear(one.from, from));
     case "Down":
       return within("crash", cause.node).some((one) => isNear(one.from, from));
     case "StoodStill": {
@@ -148,6 +153,12 @@ function isTrue({ cause, from, to }: Finding, cluster: TimedCluster, isShared: b
   }
 }
 
+/** The example stops after a fault of the reducer, and `explain` then reports the outage with that reason. */
+function stoppedNodesIn(cause: Finding["cause"]): readonly number[] {
+  if (cause.type === "Crashed") return [cause.node, ...cause.others ?? []];
+  return cause.type === "Refused" && cause.stopped ? [cause.node] : [];
+}
+
 async function assertIncidents(cluster: TimedCluster, isShared: boolean, label: string): Promise<void> {
   const timeline = right(await openTimeline([saved(isShared ? sharedFile(cluster.shared) : cluster.filePerNode)]));
   const findings = findingsOf(timeline);
@@ -164,8 +175,8 @@ async function assertIncidents(cluster: TimedCluster, isShared: boolean, label: 
     assertEquals(said === undefined ? 0 : Number(count), restarts.length, `${label}: the restarts of node ${node}`);
     for (const { from, to } of restarts) {
       const isReported = findings.some(({ cause, ...span }) =>
-        (cause.type === "Crashed" ? [cause.node, ...cause.others ?? []].includes(node) : cause.type === "LostData") &&
-        span.from <= to + TOLERANCE_MS && (span.to ?? Infinity) >= from
+        stoppedNodesIn(cause).includes(node) && span.from <= from + TOLERANCE_MS &&
+        (span.to ?? Infinity) >= to - TOLERANCE_MS
       );
       assert(isReported, `${label}: the outage of node ${node} from ${from} is not reported`);
     }
@@ -179,21 +190,27 @@ async function assertIncidents(cluster: TimedCluster, isShared: boolean, label: 
   assert(Number(leaders) <= Number(elections), `${label}: ${leaders} leaders in ${elections} elections`);
 }
 
+/** A host that steps stale states writes large logs, so all seeds in one test could exceed its timeout. */
+const SEEDS_PER_TEST = 20;
+
 for (const mistake of [null, "steps a stale state after an await"] as const) {
   const test = mistake === null ? landingTest : releaseTest;
-  test(`explain reports the injected faults and no others if the example ${mistake ?? "is correct"}`, async () => {
-    const hostClass = mistake === null ? undefined : await hostThat(mistake);
-    const kinds = new Set<string>();
-    for (const seed of seeds(times(100, 3))) {
-      const skews = new Map(seed % 2 === 0 ? [[1 + seed % 3, seed % 4 === 0 ? 2_500 : -60_000]] : []);
-      const cluster = await storm(seed, { hostClass, skews });
-      for (const { kind } of cluster.faults) kinds.add(kind);
-      for (const isShared of [true, false]) {
-        await assertIncidents(cluster, isShared, `seed ${seed}, shared: ${isShared}`);
+  const name = `explain reports the injected faults and no others if the example ${mistake ?? "is correct"}`;
+  for (const own of Map.groupBy(seeds(times(100, 3)), (seed) => Math.ceil(seed / SEEDS_PER_TEST)).values()) {
+    test(`${name}, from seed ${own[0]}`, async () => {
+      const hostClass = mistake === null ? undefined : await hostThat(mistake);
+      const kinds = new Set<string>();
+      for (const seed of own) {
+        const skews = new Map(seed % 2 === 0 ? [[1 + seed % 3, seed % 4 === 0 ? 2_500 : -60_000]] : []);
+        const cluster = await storm(seed, { hostClass, skews });
+        for (const { kind } of cluster.faults) kinds.add(kind);
+        for (const isShared of [true, false]) {
+          await assertIncidents(cluster, isShared, `seed ${seed}, shared: ${isShared}`);
+        }
       }
-    }
-    assertEquals([...kinds].sort(), ["crash", "partition", "pause"]);
-  });
+      assertEquals([...kinds].sort(), ["crash", "partition", "pause"]);
+    });
+  }
 }
 
 landingTest("explain takes a clock that is set during the run for no other fault", async () => {
