@@ -30,7 +30,7 @@ import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
-import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
+import { findLogs, findSkippedLinks, LINK_NOT_FOLLOWED, readLogLines } from "../../replay/open/log_files.ts";
 import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
 import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
@@ -70,6 +70,7 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
   if (files.length === 0) return explainWithoutRecording(options, output);
   return pipe(
     TE.fromEither(checkOptions(options)),
+    TE.tapTask(() => () => warnOfLinks(options.logs, output)),
     TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
     TE.flatMap((paths) => openInput(paths, output, { run })),
     TE.map((input) => ({ input })),
@@ -132,12 +133,17 @@ async function withoutEmptyDirectories(paths: readonly string[], output: Output)
   return paths.filter((path) => !empty.includes(path));
 }
 
+async function warnOfLinks(logs: readonly string[], output: Output): Promise<void> {
+  for (const link of await findSkippedLinks(logs)) output.err(`warning: ${link} was not read: ${LINK_NOT_FOLLOWED}.`);
+}
+
 function explainWithoutRecording(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {
   if (options.logs.length === 0) {
     return TE.fromEither(refused("explain needs recordings, a message log, or --logs <files>."));
   }
   return pipe(
     TE.fromEither(checkOptions(options)),
+    TE.tapTask(() => () => warnOfLinks(options.logs, output)),
     TE.flatMap(() => explainLogsOnly(options.logs, options)),
     TE.map((sentences): ExitCode => {
       const chapters = [{ title: "Logs", sentences }];

@@ -2,6 +2,7 @@
 //
 // If the directory has `*.jsonl` logs in the native format, those are its current run. Other files are then read only if
 // they complete that run, because `explain` would refuse an earlier run beside the current one.
+import { realpath, stat } from "node:fs/promises";
 import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
@@ -9,7 +10,7 @@ import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import { type Opening, openingOf } from "../message_log/saved/opening.ts";
 import { runPasses, SavedLog } from "../message_log/saved/saved_log.ts";
-import { logNamesIn, readFileLines } from "./log_files.ts";
+import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 
 export interface FolderLogs {
@@ -36,18 +37,22 @@ const OTHER_LOG = "it is in another format, or from another run. Replay it separ
 /** Kubernetes has `POD/CONTAINER/0.log`. That level is searched only if the others have no log. */
 export const MAX_LOG_DEPTH = 2;
 
+const NO_NAMES: LogNames = { files: [], links: [] };
+
 const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null, clock: null };
 
 /** `nativeLogs` are the files `*.jsonl` in `folder` that begin with a header. */
 export async function logsInFolder(folder: string, nativeLogs: readonly string[]): Promise<FolderLogs> {
   const directory = folder.replace(/[\\/]+$/, "");
   const native = new Set(nativeLogs);
-  const isOwn = ({ name }: Generation): boolean => !name.includes("/", directory.length + 1);
+  const isInScope = (name: string): boolean => native.size === 0 || !name.includes("/", directory.length + 1);
+  let names = NO_NAMES;
   let rotations: Rotation[] = [];
   for (let depth = 1; depth <= (native.size > 0 ? 1 : MAX_LOG_DEPTH) && !rotations.flat().some(hasMessages); depth++) {
     rotations = [];
-    for (const group of rotationsIn(await logNamesIn(directory, depth).catch(() => []))) {
-      if (native.size === 0 || group.some(isOwn)) rotations.push(await opened(group));
+    names = await logNamesIn(directory, depth).catch(() => NO_NAMES);
+    for (const group of rotationsIn(names.files)) {
+      if (group.some(({ name }) => isInScope(name))) rotations.push(await opened(group));
     }
   }
   const isCurrentRun = (one: Candidate): boolean =>
@@ -57,7 +62,11 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const hasRun = native.size > 0 || logs.some((rotation) => rotation.length > 1 && rotation.some(isCurrentRun));
   const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
   const files = [...chosen].filter(({ obstacle }) => obstacle === null).map(({ name }) => name);
-  return { files: [...new Set([...nativeLogs, ...files])].sort(), skipped: skippedIn(rotations, new Set(files)) };
+  const links = await skippedLinks(names.links.filter(isInScope), files);
+  return {
+    files: [...new Set([...nativeLogs, ...files])].sort(),
+    skipped: [...skippedIn(rotations, new Set(files)), ...links],
+  };
 }
 
 /** The message logs in a directory whose `recordings` are read. */
@@ -66,9 +75,26 @@ export async function logsBesideRecordings(
   recordings: readonly string[],
 ): Promise<readonly SkippedFile[]> {
   const read = new Set(recordings);
-  const names = await logNamesIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => []);
-  const candidates = await opened(rotationsIn(names.filter((name) => !read.has(name))).flat());
-  return candidates.filter(hasMessages).map(({ name }) => ({ file: name, reason: OTHER_LOG, mayHoldMessages: true }));
+  const { files, links } = await logNamesIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => NO_NAMES);
+  const candidates = await opened(rotationsIn(files.filter((name) => !read.has(name))).flat());
+  return [
+    ...candidates.filter(hasMessages).map(({ name }) => ({ file: name, reason: OTHER_LOG, mayHoldMessages: true })),
+    ...await skippedLinks(links, recordings),
+  ];
+}
+
+/** A link leaves nothing unchecked if its target is read anyway, or has no messages. */
+async function skippedLinks(links: readonly string[], read: readonly string[]): Promise<readonly SkippedFile[]> {
+  const resolve = (path: string): Promise<string> => realpath(path).catch(() => path);
+  const targets = new Set(links.length === 0 ? [] : await Promise.all(read.map(resolve)));
+  const skipped: SkippedFile[] = [];
+  for (const file of links) {
+    const isOtherFile = (await stat(file).catch(() => null))?.isFile() && !targets.has(await resolve(file));
+    const mayHoldMessages = (await opened(isOtherFile ? rotationsIn([file]).flat() : []))
+      .some(({ obstacle, opening: { kind } }) => obstacle !== null || (kind !== "text" && kind !== "empty"));
+    skipped.push({ file, reason: LINK_NOT_FOLLOWED, mayHoldMessages });
+  }
+  return skipped;
 }
 
 async function opened(files: readonly Generation[]): Promise<Rotation> {

@@ -1,5 +1,5 @@
 // Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
-import { readdir, realpath, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
@@ -15,6 +15,8 @@ const MAX_LINE_CHARS = 1 << 16;
 
 /** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
 const LOG_NAME_PATTERN = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
+
+export const LINK_NOT_FOLLOWED = "it is a symbolic link, which is read only if you pass it by name";
 
 /** Returns the named files, and the text files with log-like names in the named directories. */
 export async function findLogs(paths: readonly string[]): Promise<readonly string[]> {
@@ -34,11 +36,20 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
 
 async function textLogsIn(folder: string): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const path of await logNamesIn(folder, MAX_SEARCH_DEPTH)) {
+  for (const path of (await logNamesIn(folder, MAX_SEARCH_DEPTH)).files) {
     const head = await contentHead(path);
     if (head.length > 0 && describeOtherCompression(head) === null) found.push(path);
   }
   return found;
+}
+
+/** The symbolic links that `findLogs` leaves out. */
+export async function findSkippedLinks(paths: readonly string[]): Promise<readonly string[]> {
+  const named = await expandPatterns(paths);
+  const listed = await Promise.all(
+    named.map((path) => logNamesIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH).catch(() => null)),
+  );
+  return listed.flatMap((names) => names?.links ?? []).filter((link) => !named.includes(link));
 }
 
 /** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */
@@ -86,33 +97,24 @@ export async function* readFileLines(path: string, options: TextLinesOptions): A
   yield text.end();
 }
 
-/** The files with log-like names, down to `depth` subdirectories. They are text, compressed or empty. */
-export async function logNamesIn(folder: string, depth: number): Promise<readonly string[]> {
-  const { files, links } = await listLogNames(folder, depth);
-  // Kubernetes lists its logs as links. Elsewhere a link usually points at the newest of the files beside it.
-  const targets = new Set(links.length === 0 ? [] : await Promise.all(files.map((path) => realpath(path))));
-  const found = [...files];
-  for (const link of links) {
-    const target = await realpath(link).catch(() => null);
-    if (target === null || targets.has(target) || !(await stat(target).catch(() => null))?.isFile()) continue;
-    targets.add(target);
-    found.push(link);
-  }
-  const logs: string[] = [];
-  for (const path of found) if (!await isBinary(path)) logs.push(path);
-  return logs;
+export interface LogNames {
+  /** They are text, compressed or empty. */
+  readonly files: readonly string[];
+  /** Symbolic links are not read, because they often lead to the log of another run. */
+  readonly links: readonly string[];
 }
 
-async function listLogNames(folder: string, depth: number): Promise<{ files: string[]; links: string[] }> {
+/** The entries with log-like names, down to `depth` subdirectories. */
+export async function logNamesIn(folder: string, depth: number): Promise<LogNames> {
   const found = { files: new Array<string>(), links: new Array<string>() };
   const entries = await readdir(folder, { withFileTypes: true });
   for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
     const path = `${folder}/${entry.name}`;
     if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) {
-      const { files, links } = await listLogNames(path, depth - 1);
+      const { files, links } = await logNamesIn(path, depth - 1);
       [found.files, found.links] = [found.files.concat(files), found.links.concat(links)];
     } else if (LOG_NAME_PATTERN.test(entry.name)) {
-      if (entry.isFile()) found.files.push(path);
+      if (entry.isFile() && !await isBinary(path)) found.files.push(path);
       if (entry.isSymbolicLink()) found.links.push(path);
     }
   }

@@ -1,5 +1,5 @@
 /** Files that only resemble a saved form. Each must be read as release 0.10.0 reads it. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { run } from "../../cli/replay/command_line.ts";
@@ -7,7 +7,8 @@ import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { Processes } from "../message_log/processes.ts";
-import { misdecoded } from "./forms.ts";
+import { elect } from "../message_log/tinykv_lines.ts";
+import { misdecoded, writeFiles } from "./forms.ts";
 
 const linesOf = (...values: readonly object[]) => values.map((value) => JSON.stringify(value));
 
@@ -95,4 +96,26 @@ landingTest("another program's file that cannot be opened does not stop the chec
   const folder = restartedRun();
   Deno.writeTextFileSync(`${folder}/other.log`, "started\n", { mode: 0o200 });
   for (const command of ["replay", "explain"]) assertEquals((await run(command, folder)).code, 0);
+});
+
+const ELECTION = elect(1, 1, [0, 0], [2, 3]);
+
+async function replayJson(...paths: readonly string[]) {
+  return JSON.parse((await run("replay", "--json", ...paths)).out);
+}
+
+landingTest("a symbolic link in a directory is named, and read only if it is passed by name", async () => {
+  const root = writeFiles(tempDirectory(), [["logs/run.log", ELECTION], ["earlier.log", ELECTION]]);
+  const [folder, link] = [`${root}/logs`, `${root}/logs/previous.log`];
+  Deno.symlinkSync("run.log", `${folder}/latest.log`);
+  assertEquals((await run("replay", "--strict", folder)).code, 0);
+  Deno.symlinkSync("../earlier.log", link);
+  const { recordings, skippedFiles, verdict } = await replayJson(folder);
+  assertEquals([recordings.length, verdict], [1, "incomplete"]);
+  assertEquals(skippedFiles.map(({ file }: { file: string }) => file), [`${folder}/latest.log`, link]);
+  assertEquals((await run("explain", folder)).code, 0);
+  assertStringIncludes((await run("explain", "--logs", folder)).err, `${link} was not read: it is a symbolic link`);
+  assertEquals((await replayJson(link)).verdict, "passed");
+  Deno.removeSync(`${folder}/run.log`);
+  assertStringIncludes((await replayJson(folder)).error.message, "it is a symbolic link");
 });
