@@ -149,7 +149,7 @@ function* passesOver(
   { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
   maxLineChars?: number,
 ): Passes<readonly ReplayedLog[]> {
-  const { doubts, logs } = yield* findLogs(fileNames, maxLineChars);
+  const { doubts, logs, unrelated } = yield* findLogs(fileNames, maxLineChars);
   const { empty, files, names } = yield* parseTogether(logs, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
   const inJoined = new Set(joined.flatMap(({ files }) => files));
@@ -161,7 +161,10 @@ function* passesOver(
   const sets: readonly FileSet[] = [...runs.map((files) => ({ files })), ...joined]
     .toSorted((a, b) => orderOf(a) - orderOf(b));
   const checked = new Set(sets.flatMap(({ files }) => files.map(({ log }) => log)));
-  const withoutMessages = describeWithoutMessages(logs, checked, new Set(empty.map(({ log }) => log)));
+  const withoutMessages = [
+    ...describeWithoutMessages(logs, checked, new Set(empty.map(({ log }) => log))),
+    ...unrelated.map(noMessagesNote),
+  ];
   const replayed: ReplayedLog[] = [];
   for (const set of sets) {
     // Term 0 means "no term" from the parser on, and only all files together show that it is a real one.
@@ -191,10 +194,13 @@ function describeWithoutMessages(
 ): readonly Note[] {
   const patterns = new Set([...checked].map(({ parts }) => patternOf(parts[0].name)));
   return logs.filter((log) => !checked.has(log)).map((log) => ({
-    text: `${log.name} has no Raft messages.`,
-    namesFile: true,
+    ...noMessagesNote(log.name),
     isOmission: empty.has(log) && patterns.has(patternOf(log.parts[0].name)),
   }));
+}
+
+function noMessagesNote(name: string): Note {
+  return { text: `${name} has no Raft messages.`, namesFile: true };
 }
 
 /** Merged files are reported first, and the others in the order in which they were given. */

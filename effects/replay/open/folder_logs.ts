@@ -39,7 +39,15 @@ export const MAX_LOG_DEPTH = 2;
 
 const NO_NAMES: LogNames = { files: [], links: [] };
 
-const NOT_OPENED: Opening = { kind: "text", isRecorded: false, isFirstStart: false, nodes: [], at: null, clock: null };
+const NOT_OPENED: Opening = {
+  kind: "text",
+  isRecorded: false,
+  isFirstStart: false,
+  beginsWithinLine: false,
+  nodes: [],
+  at: null,
+  clock: null,
+};
 
 /** `nativeLogs` are the files `*.jsonl` in `folder` that begin with a header. */
 export async function logsInFolder(folder: string, nativeLogs: readonly string[]): Promise<FolderLogs> {

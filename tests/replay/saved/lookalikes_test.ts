@@ -119,3 +119,15 @@ landingTest("a symbolic link in a directory is named, and read only if it is pas
   Deno.removeSync(`${folder}/run.log`);
   assertStringIncludes((await replayJson(folder)).error.message, "it is a symbolic link");
 });
+
+landingTest("a rotated file without messages is named in a note, and not as a part of the log", async () => {
+  const recorded = [...new Processes().lead(1, "a").files.values()].join("").trim().split("\n");
+  for (const lines of [ELECTION, recorded]) {
+    for (const [log, other] of [["run.log", "run.log.1"], ["run.log.1", "run.log"]]) {
+      const folder = writeFiles(tempDirectory(), [[log, lines], [other, ["listening on port 7000"]]]);
+      const [alone] = (await replayJson(`${folder}/${log}`)).recordings;
+      const notes = [`${folder}/${other} has no Raft messages.`, ...alone.notes];
+      assertEquals((await replayJson(folder)).recordings, [{ ...alone, notes }]);
+    }
+  }
+});

@@ -21,6 +21,8 @@ export interface Opening {
   readonly isRecorded: boolean;
   /** Whether a header of `recordLog` comes first, and its nodes have stored nothing yet. */
   readonly isFirstStart: boolean;
+  /** Whether its first line is the end of a line that began in an earlier file. */
+  readonly beginsWithinLine: boolean;
   /** The nodes of the first steps of `recordLog`. */
   readonly nodes: readonly NodeId[];
   /** The time of the first message in milliseconds, if it has one. */
@@ -38,8 +40,8 @@ const RECORDED_TRACE = /^\s*"disk": ?"logged"|\{\\*"version\\*":\\*"1\.\d+\\*",\
 export function* openingOf(log: SavedLog): Passes<Opening> {
   const reader = new OpeningReader();
   yield* log.read((line) => reader.take(line));
-  const { at, clock, isFirstStart, isRecorded, kind, nodes } = reader;
-  return { kind, isRecorded, isFirstStart, nodes: [...nodes], at, clock };
+  const { at, beginsWithinLine, clock, isFirstStart, isRecorded, kind, nodes } = reader;
+  return { kind, isRecorded, isFirstStart, beginsWithinLine, nodes: [...nodes], at, clock };
 }
 
 class OpeningReader {
@@ -50,7 +52,7 @@ class OpeningReader {
   clock: string | null = null;
   readonly nodes = new Set<NodeId>();
   readonly #foreign = new ForeignReader();
-  #beginsWithinLine = false;
+  beginsWithinLine = false;
   /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
   #listsNodes = false;
   #steps = 0;
@@ -60,10 +62,10 @@ class OpeningReader {
     const { interruption, source, text } = line;
     if (this.isRecorded) return this.#takeStep(line);
     if (text.trim() === "" && interruption?.isCertain !== true) return true;
-    if (this.kind === "empty") [this.#beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
+    if (this.kind === "empty") [this.beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
     const header = text.startsWith("{") && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
     if (header < 0 && !isRecordedStep(text)) return this.#takeOther(line);
-    const isAtStart = header === 0 && !this.#beginsWithinLine;
+    const isAtStart = header === 0 && !this.beginsWithinLine;
     this.kind = (isAtStart && source === null) || (header < 0 && this.#listsNodes) ? "header" : "steps";
     this.isRecorded = header >= 0 || !this.#listsNodes;
     this.isFirstStart = isAtStart && listsOnlyNewNodes(text);

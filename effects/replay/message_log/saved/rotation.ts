@@ -6,6 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { LazyList } from "../../common/lazy_list.ts";
+import { chooseReader, NoMessages } from "../choose_reader.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { resolveRpcs } from "../foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../hints/hint.ts";
@@ -24,6 +25,8 @@ export interface FoundLogs {
   readonly logs: readonly SavedLog[];
   /** By the index of a log: why it is checked apart from the file before it, although it may continue that file. */
   readonly doubts: ReadonlyMap<number, string>;
+  /** The rotated files that belong to no log, because they have only unrelated text. */
+  readonly unrelated: readonly string[];
 }
 
 interface Candidate extends Generation {
@@ -46,15 +49,44 @@ export function* findLogs(names: readonly string[], maxLineChars?: number): Pass
   const logOf = (parts: readonly LogPart[]): SavedLog => new SavedLog(parts, maxLineChars);
   const chains: (readonly Part[])[] = [];
   const doubts = new Map<number, string>();
+  const unrelated: string[] = [];
   for (const generations of rotationsIn(names)) {
     const candidates: Candidate[] = [];
     for (const one of generations.length > 1 ? generations : []) {
       candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
     }
-    const ordered = yield* withHandwritten(inOrder(candidates), logOf);
+    const omitted = yield* findUnrelated(inOrder(candidates), logOf);
+    unrelated.push(...omitted);
+    const ordered = yield* withHandwritten(inOrder(candidates, omitted), logOf);
     chains.push(...generations.length > 1 ? yield* chainsOf(ordered, logOf, doubts) : [generations]);
   }
-  return { logs: splitWithPeers(chains).map(logOf).sort((a, b) => a.index - b.index), doubts };
+  return { logs: splitWithPeers(chains).map(logOf).sort((a, b) => a.index - b.index), doubts, unrelated };
+}
+
+/** The names of the files that add nothing to the others. A part of a line, or a test's failure, adds something. */
+function* findUnrelated(
+  ordered: readonly Candidate[],
+  logOf: (parts: readonly LogPart[]) => SavedLog,
+): Passes<ReadonlySet<string>> {
+  const names = new Set<string>();
+  let mayBeContinued = false;
+  for (const one of ordered.toReversed()) {
+    const { beginsWithinLine, kind } = one.opening;
+    if (kind === "text" && !beginsWithinLine && !mayBeContinued && (yield* hasNothingToCheck(logOf([one])))) {
+      names.add(one.name);
+    } else mayBeContinued = beginsWithinLine || (kind !== "header" && kind !== "foreign");
+  }
+  return names.size < ordered.length ? names : new Set();
+}
+
+function* hasNothingToCheck(log: SavedLog): Passes<boolean> {
+  try {
+    yield* chooseReader(log, false);
+    return false;
+  } catch (error) {
+    if (error instanceof NoMessages) return !error.hasDamagedMessage;
+    throw error;
+  }
 }
 
 /**
@@ -99,8 +131,11 @@ function splitWithPeers(chains: readonly (readonly Part[])[]): readonly (readonl
   });
 }
 
-/** Omits the empty files. Some programs number their files upwards, so times decide if all are from one clock. */
-function inOrder(byName: readonly Candidate[]): readonly Candidate[] {
+/**
+ * Leaves out the empty files and the `omitted` ones. Some programs number their files upwards, so times decide if all are
+ * from one clock.
+ */
+function inOrder(byName: readonly Candidate[], omitted?: ReadonlySet<string>): readonly Candidate[] {
   const rotated = byName.filter((one) => !isCurrent(one));
   const hasDates = rotated.every(({ opening: { at, clock } }) =>
     Number(at) >= MIN_UNIX_MS && clock === rotated[0].opening.clock
@@ -113,7 +148,7 @@ function inOrder(byName: readonly Candidate[]): readonly Candidate[] {
   ordered.forEach((one, i) => {
     const previous = ordered[i - 1]?.number ?? null;
     followsGap ||= previous !== null && (one.number === null ? lowest > 1 : Math.abs(one.number - previous) > 1);
-    if (one.opening.kind === "empty") return;
+    if (one.opening.kind === "empty" || omitted?.has(one.name)) return;
     kept.push({ ...one, followsGap });
     followsGap = false;
   });
