@@ -9,6 +9,7 @@ import { describeOtherCompression, gunzipped } from "../../runtime/input/gzip.ts
 import { decodeLines, splitLines } from "../../runtime/input/text_lines.ts";
 import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
+import { RecordingError } from "../recording/record.ts";
 import type { Reducer } from "../recording/run.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { groupBy } from "../../runtime/group_by.ts";
@@ -16,7 +17,7 @@ import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
 import type { Findings, Note } from "./findings.ts";
 import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
 import { joinLogs } from "./join/join_logs.ts";
-import { type JoinHooks, processLogsOf } from "./join/process_log.ts";
+import { EVENTS_PER_CALL, type JoinHooks, processLogsOf } from "./join/process_log.ts";
 import { type Events, NodeNames } from "./log_event.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
@@ -25,9 +26,10 @@ import { type ParsedFile, parseForeign, parseNative } from "./parse_log.ts";
 import { type FileSet, type HooksFor, type ReplayedLog, replayFiles } from "./replay_files.ts";
 import type { LogReport } from "./report.ts";
 import { patternOf } from "./saved/file_names.ts";
-import { findLogs } from "./saved/rotation.ts";
+import { findLogs, type FoundLogs } from "./saved/rotation.ts";
 import { type FilePass, type LogSource, type Passes, runPasses, type SavedLog } from "./saved/saved_log.ts";
 import { writersOf } from "./sections.ts";
+import { withSeparateRuns } from "./separate_runs.ts";
 
 export type { LineBatches, LogSource, OpenLines } from "./saved/saved_log.ts";
 
@@ -146,10 +148,33 @@ function requireMessages(replayed: ReplayedLog): ReplayedLog {
 function* passesOver(
   fileNames: readonly string[],
   hooksFor: HooksFor,
-  { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
+  options: ReadLogOptions,
   maxLineChars?: number,
 ): Passes<readonly ReplayedLog[]> {
-  const { doubts, logs, unrelated } = yield* findLogs(fileNames, maxLineChars);
+  const found = yield* findLogs(fileNames, maxLineChars);
+  const chosen = yield* withSeparateRuns(found, fileNames, (logs) => violationsIn({ ...found, logs }, options));
+  return yield* checkLogs(chosen, hooksFor, options);
+}
+
+/** Checks logs without the caller's hooks. Returns null if one of them has no readable messages. */
+function* violationsIn(found: FoundLogs, options: ReadLogOptions): Passes<LogReport["violations"] | null> {
+  let events = 0;
+  const onProgress = (): void => options.onProgress?.(0);
+  const onEvent = (): void => void (++events % EVENTS_PER_CALL === 0 && onProgress());
+  try {
+    const replayed = yield* checkLogs(found, () => ({ defersCauses: true, onEvent }), { ...options, onProgress });
+    return replayed.map(requireMessages).flatMap(({ report }) => report.violations);
+  } catch (error) {
+    if (error instanceof NoMessages || error instanceof RecordingError) return null;
+    throw error;
+  }
+}
+
+function* checkLogs(
+  { doubts, logs, unrelated }: FoundLogs,
+  hooksFor: HooksFor,
+  { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
+): Passes<readonly ReplayedLog[]> {
   const { empty, files, names } = yield* parseTogether(logs, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
   const inJoined = new Set(joined.flatMap(({ files }) => files));

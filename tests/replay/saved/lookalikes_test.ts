@@ -7,7 +7,7 @@ import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { Processes } from "../message_log/processes.ts";
-import { elect } from "../message_log/tinykv_lines.ts";
+import { elect, kv } from "../message_log/tinykv_lines.ts";
 import { misdecoded, writeFiles } from "./forms.ts";
 
 const linesOf = (...values: readonly object[]) => values.map((value) => JSON.stringify(value));
@@ -130,4 +130,32 @@ landingTest("a rotated file without messages is named in a note, and not as a pa
       assertEquals((await replayJson(folder)).recordings, [{ ...alone, notes }]);
     }
   }
+});
+
+const voteFor = (id: number) => [kv("RequestVote", `${id}>3`, 1), kv("RequestVoteResponse", `3>${id}`, 1)];
+const heartbeat = (link: string, term = 4) => [kv("Heartbeat", link, term)];
+
+async function reportsOn(files: Readonly<Record<string, readonly string[]>>) {
+  const replayed = await replayLogs(Object.entries(files).map(([name, lines]) => ({ name, open: () => [lines] })));
+  return replayed.map(({ report }) => report);
+}
+
+Deno.test("numbered logs of another Raft that break a rule only together are checked apart", async () => {
+  const pairs = [[voteFor(1), voteFor(2), "two-votes"], [heartbeat("1>2"), heartbeat("3>2"), "two-leaders"]] as const;
+  for (const [earlier, later, rule] of pairs) {
+    for (const name of ["run.1.log", "run.log.1", "run-20270101.log"]) {
+      const reports = await reportsOn({ [name]: earlier, "run.log": later });
+      assertEquals(reports.map(({ file, violations }) => [file, violations]), [[name, []], ["run.log", []]]);
+      assertEquals(reports[1].verdict, "incomplete");
+      assertStringIncludes(String(reports[1].incompleteBecause), `would break the rule ${rule}`);
+    }
+  }
+});
+
+Deno.test("the rotated logs of several nodes fail if their files of one age break a rule together", async () => {
+  const reports = await reportsOn({
+    ...{ "n2.log.1": heartbeat("1>2", 3), "n2.log": [...heartbeat("1>2"), kv("RequestVote", "3>2", 4)] },
+    ...{ "n4.log.1": heartbeat("1>4", 3), "n4.log": heartbeat("3>4") },
+  });
+  assertEquals(reports.map(({ violations }) => violations.map(({ rule }) => rule)), [["two-leaders"]]);
 });

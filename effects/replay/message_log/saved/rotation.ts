@@ -25,6 +25,8 @@ export interface FoundLogs {
   readonly logs: readonly SavedLog[];
   /** By the index of a log: why it is checked apart from the file before it, although it may continue that file. */
   readonly doubts: ReadonlyMap<number, string>;
+  /** The rotated logs of other implementations. They have no headers, so their parts may also be separate runs. */
+  readonly assumed: ReadonlySet<SavedLog>;
   /** The rotated files that belong to no log, because they have only unrelated text. */
   readonly unrelated: readonly string[];
 }
@@ -37,6 +39,7 @@ interface Part extends Generation {
   /** If one node of another implementation wrote the file: what it has in common with the other nodes' files. */
   readonly peerKey?: string;
   readonly beginsRun?: boolean;
+  readonly isForeign?: boolean;
 }
 
 /** Smaller times count from the start of a process, or have no year. */
@@ -60,7 +63,9 @@ export function* findLogs(names: readonly string[], maxLineChars?: number): Pass
     const ordered = yield* withHandwritten(inOrder(candidates, omitted), logOf);
     chains.push(...generations.length > 1 ? yield* chainsOf(ordered, logOf, doubts) : [generations]);
   }
-  return { logs: splitWithPeers(chains).map(logOf).sort((a, b) => a.index - b.index), doubts, unrelated };
+  const split = splitWithPeers(chains).toSorted(([a], [b]) => a.file - b.file);
+  const logs = split.map(logOf);
+  return { logs, doubts, assumed: new Set(logs.filter((log, i) => log.isRotated && split[i][0].isForeign)), unrelated };
 }
 
 /** The names of the files that add nothing to the others. A part of a line, or a test's failure, adds something. */
@@ -195,7 +200,11 @@ function* chainsOf(
       );
     }
     const hasLog = chain.some(({ opening: { kind } }) => kind !== "text");
-    const part = { ...one, ...isOfOneNode && { peerKey: `${patternOf(one.name)} ${one.number} ${one.date}` } };
+    const part = {
+      ...one,
+      isForeign: !isNative,
+      ...isOfOneNode && { peerKey: `${patternOf(one.name)} ${one.number} ${one.date}` },
+    };
     if (previous === undefined || isNewRun || (one.opening.kind === "header" && hasLog)) {
       chains.push([{ ...part, beginsRun: isNewRun }]);
       progress = new Progress();

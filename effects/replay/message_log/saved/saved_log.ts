@@ -80,6 +80,11 @@ export class SavedLog {
     return this.parts.length > 1;
   }
 
+  /** Each part as a log of its own. */
+  split(): readonly SavedLog[] {
+    return this.parts.map((part) => new SavedLog([part], this.#maxLineChars));
+  }
+
   /** The file of a line, and its number there. */
   readonly locate = (line: number): { readonly file: string; readonly line: number } => {
     const at = lastUpTo(this.#offsets.length, (i) => this.#offsets[i], line - 1);
