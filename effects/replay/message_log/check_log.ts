@@ -95,7 +95,7 @@ export interface Joining {
   readonly files: readonly string[];
   /** Whether they are several files of `recordLog`, checked as one run. */
   readonly isJoined: boolean;
-  /** Whether they lack the log of a voter, or the start of the cluster. */
+  /** Whether they lack the log of a voter, or the start of the cluster, and another of the given files may have it. */
   readonly isIncomplete: boolean;
 }
 

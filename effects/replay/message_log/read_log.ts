@@ -190,6 +190,7 @@ function* checkLogs(
     ...describeWithoutMessages(logs, checked, new Set(empty.map(({ log }) => log))),
     ...unrelated.map(noMessagesNote),
   ];
+  const hasSeveralRuns = sets.filter(({ isIsolated }) => !isIsolated).length > 1;
   const replayed: ReplayedLog[] = [];
   for (const set of sets) {
     // Term 0 means "no term" from the parser on, and only all files together show that it is a real one.
@@ -205,7 +206,12 @@ function* checkLogs(
         namesFile: true,
       })),
     ];
-    const options = { names, remarks, countsTermsFromZero: isFromZero, isOneOfSeveral: sets.length > 1 };
+    const options = {
+      names,
+      remarks,
+      countsTermsFromZero: isFromZero,
+      isOneOfSeveral: hasSeveralRuns && !set.isIsolated,
+    };
     replayed.push(yield* replayFiles({ ...set, files: parsed }, (lines) => ({ step, ...hooksFor(lines) }), options));
   }
   return replayed;

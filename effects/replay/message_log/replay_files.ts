@@ -48,7 +48,7 @@ interface ReplayOptions {
   /** What the report must say about the choice of its files. */
   readonly remarks: readonly Note[];
   readonly countsTermsFromZero: boolean;
-  /** Whether other files get reports of their own. */
+  /** Whether other files that may belong to the same run get reports of their own. */
   readonly isOneOfSeveral: boolean;
 }
 
@@ -103,7 +103,8 @@ export function* replayFiles(
   hooksFor: HooksFor,
   { countsTermsFromZero, isOneOfSeveral, names, remarks }: ReplayOptions,
 ): Passes<ReplayedLog> {
-  const { files, isIncomplete = false, merged = null } = set;
+  const { files, merged = null } = set;
+  const isIncomplete = isOneOfSeveral && set.isIncomplete === true;
   const withMessages = files.filter(({ reader }) => reader.messages > 0);
   const { output, reader } = withMessages.at(0) ?? files[0];
   const hasSeveral = files.length > 1;
@@ -171,7 +172,7 @@ export function* replayFiles(
     messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -uncheckedMessages),
     skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, ignored.lines),
     numbering: [...termNotes, ...base.prev === 0 ? [] : [INDEXES_FROM_ZERO]],
-    isApart: isIncomplete && isOneOfSeveral,
+    isApart: isIncomplete,
     remarks: [
       ...remarks,
       ...[...termNotes, ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [], ...notes].map((text) => ({ text })),

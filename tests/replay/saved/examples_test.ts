@@ -1,6 +1,7 @@
 /** The saved forms that the property test does not draw, and what the commands say about each. */
 import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
+import type { Message } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { rotationsIn } from "../../../effects/replay/message_log/saved/file_names.ts";
@@ -271,6 +272,21 @@ landingTest("each file of a directory is checked, or named with the reason", asy
     const json = await run("replay", "--json", folder);
     const { skippedFiles, verdict } = JSON.parse(json.out);
     assertEquals([json.code, verdict, skippedFiles[0].file], [0, "incomplete", `${folder}/${name}`]);
+  }
+});
+
+landingTest("a node that never joins its cluster leaves nothing unchecked", async () => {
+  const withFileOf = (id: number, message: Message): string => {
+    const cluster = new Processes().lead(1, "a");
+    cluster.start(id, "other", emptyNode(id));
+    return folderWith({ ...NAMED, "other.jsonl": linesOf(cluster.give(id, message).files).other });
+  };
+  const tick = { type: "Tick", random: 0.5 } as const;
+  const { code, out } = await run("replay", "--strict", "--json", withFileOf(4, tick));
+  assertEquals([code, JSON.parse(out).recordings.length], [0, 2]);
+  // A member may have lost its disk, and the sender of a message may be in the other run.
+  for (const folder of [withFileOf(2, tick), withFileOf(4, { type: "TimeoutNow", from: 1, to: 4, term: 7 })]) {
+    assertMatch((await replay("--strict", folder)).join(" "), /^1 Verdict: incomplete/);
   }
 });
 

@@ -5,7 +5,8 @@ import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { LazyList } from "../../common/lazy_list.ts";
-import { type Events, peerMessageOf } from "../log_event.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
 import type { Hole, Holes } from "./holes.ts";
@@ -21,6 +22,8 @@ export interface JoinedFiles {
   readonly merged: MergedFiles | null;
   /** Whether the logs of other nodes, or earlier logs of these, are missing. */
   readonly isIncomplete: boolean;
+  /** Whether its nodes have had no contact with any other, so that joining it to a run would check nothing more. */
+  readonly isIsolated: boolean;
   /** The places at which lines turned out to be lost. */
   readonly holes: readonly Hole[];
   /** The number of messages in excerpts that may belong to another run. */
@@ -60,6 +63,7 @@ export function joinLogs(
   const owned = new Set(groups.flatMap(filesOf));
   const excerptsByFile = groupBy([...givenExcerpts, ...excerpts], ({ file }) => file);
   const holesByFile = groupBy(holes, ({ file }) => file);
+  const isolated = isolatedAmong(groups, [...givenExcerpts, ...excerpts]);
   return groups.map((own) => {
     const outlines = own.flatMap(({ cluster }) => cluster);
     const starts = outlines.flatMap(({ log }) => [...log.starts.values()]);
@@ -80,10 +84,37 @@ export function joinLogs(
       merged: outlines.length === 1 && all.length === 0 ? null : numberLines(merges(), all.filter(belongs)),
       isIncomplete: newNodes.size === 0 ||
         starts.some(({ configuration }) => configuration.voters.some((id) => !nodes.has(id))),
+      isIsolated: isolated.has(own),
       holes: files.flatMap((file) => holesByFile.get(file) ?? []),
       uncheckedMessages: all.reduce((sum, one) => sum + (belongs(one) ? 0 : countMessages(one.events)), 0),
     };
   });
+}
+
+/** The groups whose nodes only wait, and appear in no other log, such as a node that was started but never added. */
+function isolatedAmong(groups: readonly (readonly Run[])[], excerpts: readonly Excerpt[]): ReadonlySet<readonly Run[]> {
+  const logsOf = (own: readonly Run[]): readonly ProcessLog[] =>
+    own.flatMap(({ cluster }) => cluster.map(({ log }) => log));
+  const waiting = groups.filter((own) => logsOf(own).every(({ events }) => !events.some(mayConcernOthers)));
+  if (waiting.length === 0) return new Set();
+  const mentions = groupBy([excerpts, ...groups.map(logsOf)].flatMap(nodesIn), (id) => id);
+  return new Set(waiting.filter((own) => nodesIn(logsOf(own)).every((id) => mentions.get(id)?.length === 1)));
+}
+
+/** A node gets entries only from a peer, from its disk, or by electing itself as the only voter. */
+function mayConcernOthers({ happened }: LogEvent): boolean {
+  if ("message" in happened) return isFromPeer(happened.message) || happened.message.type === "ApplyConfChange";
+  return !("state" in happened) || !isEmpty(happened.state) ||
+    happened.state.configuration.voters.join() === String(happened.state.id);
+}
+
+/** The nodes that take a step in these logs, or send a message to them. */
+function nodesIn(logs: readonly { readonly events: Events }[]): readonly NodeId[] {
+  const nodes = new Set<NodeId>();
+  for (const { events } of logs) {
+    for (const event of events) nodes.add(event.node).add(peerMessageOf(event)?.from ?? event.node);
+  }
+  return [...nodes];
 }
 
 function countMessages(events: Events): number {
