@@ -46,9 +46,9 @@ function bytesOf(text: string): Uint8Array {
   );
 }
 
-/** `docker logs --timestamps` prints a time before each part. `mend` gives what the driver has kept of the parts. */
-function withTimes(line: string, i: number, mend: (parts: Lines) => Lines = (parts) => parts): string {
-  return mend(byteParts(line, 16_384)).map((part) => `${timeAt(i)} ${part}`).join("");
+/** `docker logs --timestamps` prints a time before each part. `keptOf` returns what the driver has kept of the parts. */
+function withTimes(line: string, i: number, keptOf: (parts: Lines) => Lines = (parts) => parts): string {
+  return keptOf(byteParts(line, 16_384)).map((part) => `${timeAt(i)} ${part}`).join("");
 }
 
 /** Moves each character that is split into the later part. */
