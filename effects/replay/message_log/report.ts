@@ -14,7 +14,6 @@ import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "./test_output.ts";
 import { FORMATS, type LogFormat } from "./formats.ts";
 import { isHandlerHint } from "./hints/kinds.ts";
-import { verdictOf } from "./verdict.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
 export interface LogViolation extends SafetyViolation {
@@ -370,4 +369,27 @@ function narrateEvidence(report: Source, evidence: LogViolation["evidence"], nar
     narrator.say(1, `${file === report.file ? "line " : `${file}:`}${line}: ${note}`);
     narrator.say(2, text);
   }
+}
+
+const APART = "It is checked apart from the other files, which may belong to the same run.";
+
+/** A log passes only if all of it was checked. `say` makes a text fit for printing. */
+function verdictOf(
+  { isApart, omissions, story: { groups, joining: { files } }, violations }: Findings,
+  skippedRules: LogReport["skippedRules"],
+  say: (text: string) => string,
+): Pick<LogReport, "incompleteBecause" | "verdict"> {
+  const name = files.length === 1 ? files[0] : `The run of ${files[0]}`;
+  const skipped = skippedRules.map(({ reason, rules, test }) =>
+    `Skipped ${many(rules.length, "rule")}${test === undefined ? "" : ` in ${test}`}, because ${reason}.`
+  );
+  // In a report of several files, every line comes with its file.
+  const omitted = omissions.map(({ namesFile, text }) => namesFile || files.length > 1 ? text : `${name}: ${text}`);
+  const ofRun = [...isApart ? [APART] : [], ...skipped].map((text) => `${name}: ${text}`);
+  const reasons = [...new Set([...omitted, ...ofRun])].map(say);
+  const hasFailed = violations.length > 0 || groups.some(({ result }) => result.hasObjection);
+  return {
+    verdict: hasFailed ? "failed" : reasons.length > 0 ? "incomplete" : "passed",
+    ...reasons.length > 0 && { incompleteBecause: reasons },
+  };
 }
