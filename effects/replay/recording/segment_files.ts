@@ -4,9 +4,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Disk, DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
+import { type Disk, DiskError, type DiskFile, vacate } from "../../runtime/disk/disk.ts";
 import { contentOf } from "../../runtime/disk/content_of.ts";
-import { vacate } from "../../runtime/disk/vacate.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { SegmentDecoder } from "./segment_decoder.ts";

@@ -87,3 +87,13 @@ export class NoSpaceError extends DiskError {
     return this.#description;
   }
 }
+
+/** Frees `name` in `folder` without losing a file: an existing one is renamed to `name.kept-N`. */
+export function vacate(disk: Disk, folder: string, name: string): void {
+  const names = disk.list(folder);
+  if (!names.includes(name)) return;
+  let number = 1;
+  while (names.includes(`${name}.kept-${number}`)) number++;
+  const path = folder === "" ? name : `${folder}/${name}`;
+  disk.rename(path, `${path}.kept-${number}`);
+}

@@ -2,8 +2,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { contentOf } from "../disk/content_of.ts";
-import type { Disk, DiskFile, DiskSpace } from "../disk/disk.ts";
-import { vacate } from "../disk/vacate.ts";
+import { type Disk, type DiskFile, type DiskSpace, vacate } from "../disk/disk.ts";
 
 export class Folder {
   readonly #disk: Disk;
