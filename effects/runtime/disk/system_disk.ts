@@ -4,6 +4,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
+import { makeDirectory } from "../input/data_dir.ts";
 import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "../input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../input/no_space.ts";
 import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
@@ -15,7 +16,6 @@ import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
 // The files hold client data, so only their owner may read them.
-const OWNER_FOLDER = 0o700;
 const OWNER_FILE = 0o600;
 
 /**
@@ -152,31 +152,9 @@ function makeFolder(folder: string): void {
   const parent = dirname(folder);
   if (isFolder(folder)) return syncIfAllowed(parent);
   if (parent === folder) throw new Error("the drive or working directory does not exist");
-  // Deno would prompt for a look at the parent, which is needed only if the parent is missing too.
-  if (!mayRead(parent) && makeInExistingParent(folder)) return;
-  makeFolder(parent);
-  makeOneFolder(folder);
-  fsyncDirectory(parent);
-}
-
-/** Returns false if the parent does not exist. */
-function makeInExistingParent(folder: string): boolean {
-  try {
-    makeOneFolder(folder);
-    return true;
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return false;
-    throw error;
-  }
-}
-
-// Another node that starts concurrently may create the same directory first.
-function makeOneFolder(folder: string): void {
-  try {
-    fs.mkdirSync(folder, { mode: OWNER_FOLDER });
-  } catch (error) {
-    if (codeOf(error) !== "EEXIST" || !isFolder(folder)) throw error;
-  }
+  if (mayRead(parent)) makeFolder(parent);
+  makeDirectory(folder, makeFolder);
+  if (mayRead(parent)) fsyncDirectory(parent);
 }
 
 function isFolder(path: string): boolean {

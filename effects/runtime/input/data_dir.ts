@@ -1,9 +1,10 @@
 // Creates data directories that only their owner can access.
-import { mkdirSync } from "node:fs";
+import fs from "node:fs";
+import { dirname } from "node:path";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { BadInput } from "./bad_input.ts";
-import { describeFileError, isForbidden, withAccessAdvice } from "./file_error.ts";
+import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "./file_error.ts";
 
 /** Creates the directory if it does not exist. `option` names the flag in error messages. */
 export function createDataDir(path: string, option: string): Either<BadInput, void> {
@@ -21,13 +22,15 @@ export function createDataDir(path: string, option: string): Either<BadInput, vo
 
 /**
  * Creates the directory and its missing parents, and returns whether it was missing. Deno's recursive `mkdir` examines the
- * parent, and would prompt for it, so it is used only if the plain one fails.
+ * parent, and would prompt for it, so it is used only if the plain one fails. `makeParent` is called first if the parent is
+ * missing.
  */
-export function makeDirectory(path: string): boolean {
+export function makeDirectory(path: string, makeParent?: (parent: string) => void): boolean {
   try {
-    mkdirSync(path, { mode: 0o700 });
+    fs.mkdirSync(path, { mode: 0o700 });
     return true;
-  } catch {
-    return mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
+  } catch (error) {
+    if (codeOf(error) === "ENOENT") makeParent?.(dirname(path));
+    return fs.mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
   }
 }
