@@ -53,6 +53,12 @@ interface Look {
   readonly content?: Note;
 }
 
+interface PreviousNote {
+  /** Whether its writer may still be alive. */
+  readonly isValid: boolean;
+  readonly content: Note | undefined;
+}
+
 export class HolderNote {
   readonly #lock: string;
   readonly #path: string;
@@ -72,16 +78,16 @@ export class HolderNote {
 
   /** Call with the lock taken. Returns whether there is no note, or its writer counts as gone. */
   isFree(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): boolean {
-    return !IS_LINUX || this.#stateOfPrevious(kinds, rivals) !== "valid";
+    return !IS_LINUX || this.#previous(kinds, rivals)?.isValid !== true;
   }
 
   /** Call with the lock taken. Writes this process's note, unless the previous holder may still be alive. */
   claim(kinds: readonly KernelLock[], rivals: readonly RivalSocket[] = [], socket?: SocketId): boolean {
     if (!IS_LINUX) return true;
-    const previous = this.#stateOfPrevious(kinds, rivals);
-    if (previous === "valid") return false;
-    const replacedAt = O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(this.#path))))?.claimedAt ?? 0;
-    if (previous === "expired") fs.unlinkSync(this.#path);
+    const previous = this.#previous(kinds, rivals);
+    if (previous?.isValid) return false;
+    const replacedAt = previous?.content?.claimedAt ?? 0;
+    if (previous !== undefined) fs.unlinkSync(this.#path);
     this.#kinds = kinds;
     try {
       // The directory's owner must be able to read what a worker that ran as root has left.
@@ -171,7 +177,7 @@ export class HolderNote {
     if (inode === undefined) return { note: "missing" };
     if (inode === this.#own?.inode) return { note: "own" };
     // The file may be a copy, and some file systems renumber their inodes.
-    const content = O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(this.#path))));
+    const content = tryReadNote(this.#path);
     if (this.#own === undefined) return { note: "foreign", content };
     if (content?.id === this.#own.id) return { note: "own" };
     return (content?.claimedAt ?? Infinity) < this.#own.claimedAt ? { note: "earlier" } : { note: "foreign", content };
@@ -184,21 +190,22 @@ export class HolderNote {
     return { kinds, escapesFallback: isShown && descriptorsOf(pid, fs.realpathSync(this.#lock)).length === 0 };
   }
 
-  #stateOfPrevious(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): "none" | "valid" | "expired" {
+  #previous(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): PreviousNote | undefined {
     const modifiedAt = fs.statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
-    if (modifiedAt === undefined) return "none";
+    if (modifiedAt === undefined) return undefined;
     const now = this.#clock.now();
     if (modifiedAt !== this.#seen.modifiedAt) this.#seen = { modifiedAt, since: now };
-    return now - this.#seen.since < this.#expiryMs(kinds, rivals) ? "valid" : "expired";
+    if (!usesFallbackLock(this.#lock)) return { isValid: false, content: tryReadNote(this.#path) };
+    // Here the note decides who holds the lock, so a failure to read it must not be ignored.
+    const content = parseNote(fs.readFileSync(this.#path, "utf8"));
+    return { isValid: now - this.#seen.since < expiryMs(content, kinds, rivals), content };
   }
+}
 
-  #expiryMs(own: readonly KernelLock[], rivals: readonly RivalSocket[]): number {
-    if (!usesFallbackLock(this.#lock)) return 0;
-    const note = parseNote(fs.readFileSync(this.#path, "utf8"));
-    if (note === undefined) return noteExpiryMs(own, null, rivals);
-    const { kinds, pid, socket } = note;
-    return noteExpiryMs(own, { kinds, isVisible: isInThisContainer(note) && isInspectable(pid), socket }, rivals);
-  }
+function expiryMs(note: Note | undefined, own: readonly KernelLock[], rivals: readonly RivalSocket[]): number {
+  if (note === undefined) return noteExpiryMs(own, null, rivals);
+  const { kinds, pid, socket } = note;
+  return noteExpiryMs(own, { kinds, isVisible: isInThisContainer(note) && isInspectable(pid), socket }, rivals);
 }
 
 function noteText({ claimedAt, id }: OwnNote, kinds: readonly KernelLock[], socket: SocketId | undefined): string {
@@ -207,6 +214,10 @@ function noteText({ claimedAt, id }: OwnNote, kinds: readonly KernelLock[], sock
 
 function parseNote(text: string): Note | undefined {
   return O.toUndefined(O.fromEither(E.flatMap(E.tryCatch((): unknown => JSON.parse(text), String), NOTE.decode)));
+}
+
+function tryReadNote(path: string): Note | undefined {
+  return O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(path))));
 }
 
 /** A holder has spare descriptors, and must not block while it waits for another. */
