@@ -22,7 +22,7 @@ import { AppHost } from "./simulated_host/host.ts";
 import { continuousFaults } from "./nemesis/conditions.ts";
 import type { Failure } from "./observe/outcome.ts";
 import type { FaultyWorld, SimulatedHost } from "./nemesis/faulty_world.ts";
-import type { Plan } from "./plan/plan.ts";
+import { type Plan, STRICT_CHANGES } from "./plan/plan.ts";
 import { boundsOf } from "./observe/queues.ts";
 import { addressOf, type HostEnvironment } from "./simulated_host/environment.ts";
 import { ChangePauses } from "./checks/change_pauses.ts";
@@ -171,7 +171,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   changeMembers(host: SimulatedHost, changes: MemberChanges, timeoutMs: number): Promise<void> {
-    return this.changePauses.during(changes, () => this.confirmedChanges.change(host, changes, timeoutMs));
+    const change = (): Promise<void> => this.confirmedChanges.change(host, changes, timeoutMs);
+    return STRICT_CHANGES in this.plan ? this.changePauses.during(changes, change) : change();
   }
 
   async canDetectWipe(id: NodeId, commit: number): Promise<boolean> {

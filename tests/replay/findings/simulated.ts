@@ -6,10 +6,10 @@ import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import { counterApp, planOf, proposals } from "../../testing/sim/setup.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { runPlan } from "../../testing/sim/strict_changes.ts";
 
 type Setup = Parameters<typeof planOf>[1];
 

@@ -6,7 +6,7 @@ import { type Breach, BREACHES } from "../../../effects/replay/message_log/hints
 import { checkLog, type LogReport, type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { fuzzRaft } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
-import { clientWorkload, kvApp, makePlan, PROFILES, runPlan } from "../../../effects/testing/sim/mod.ts";
+import { clientWorkload, kvApp, makePlan, PROFILES } from "../../../effects/testing/sim/mod.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
@@ -14,6 +14,7 @@ import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { type Mistake, ownHost } from "../../testing/fuzz/own_host.ts";
 import { Hosts, IDS, MISTAKES, story, TICK_MS } from "./host_story.ts";
+import { runPlan } from "../../testing/sim/strict_changes.ts";
 
 function hostHints(lines: readonly string[]): LogReport["hints"] {
   return right(checkLog(lines)).hints.filter(({ kind }) => kind.startsWith("host-rule-"));

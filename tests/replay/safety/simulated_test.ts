@@ -4,10 +4,10 @@ import { LogWriter } from "../../../effects/replay/message_log/native/log_writer
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { counterApp, proposals } from "../../testing/sim/setup.ts";
+import { runPlan } from "../../testing/sim/strict_changes.ts";
 
 for (const [name, faults] of Object.entries(PROFILES)) {
   releaseTest(`the log of a simulation with profile ${name} has no violation`, async () => {

@@ -9,6 +9,7 @@ import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { Found, Simulation } from "./detector.ts";
+import { withStrictChanges } from "../sim/strict_changes.ts";
 
 const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () => Promise.resolve() };
 
@@ -28,7 +29,7 @@ export async function runDetector(simulation: Simulation): Promise<Found> {
       faults: { ...PROFILES[profile], ...faults },
     });
     const made = {
-      ...drawn,
+      ...withStrictChanges(drawn),
       compaction: compaction ?? drawn.compaction,
       events: events ?? drawn.events,
       ...scenario && { scenario },

@@ -15,12 +15,12 @@ import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import type { Pair } from "../../../effects/testing/sim/observe/outcome.ts";
 import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import { countSeeds, describeSeeds, seedRanges, seedsIn } from "../../../effects/testing/sim/plan/seeds.ts";
 import { simulate, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
 import { describePlan, tellFailure } from "../../../effects/testing/sim/observe/describe.ts";
 import { counter } from "../../examples/counter.ts";
 import { landingTest } from "../../support/tiers.ts";
+import { runPlan } from "./strict_changes.ts";
 
 const PLAN: Plan = {
   seed: 17,

@@ -3,8 +3,8 @@ import { assertEquals } from "@std/assert";
 import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
 import type { ScriptedPlan } from "../../../effects/testing/sim/lasting/scenario.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
+import { runPlan } from "./strict_changes.ts";
 
 for (const role of ["follower", "leader"]) {
   Deno.test(`a majority serves beside a ${role} whose disk stays full`, async () => {

@@ -8,11 +8,11 @@ import {
   kvApp,
   makePlan,
   type Plan,
-  runPlan,
   simulate,
 } from "../../../effects/testing/sim/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { counterApp } from "./setup.ts";
+import { runPlan } from "./strict_changes.ts";
 
 const ALONE = { faults: CALM, seconds: 2, nodes: 3, clients: 1, electionMs: 1_000, lasting: true };
 

@@ -15,12 +15,12 @@ import type { App } from "../../../effects/testing/sim/app.ts";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { RunHooks, SimWorld } from "../../../effects/testing/sim/workload.ts";
 import { counterApp, planOf, proposals, shortPlan } from "./setup.ts";
 import { AppHost } from "../../../effects/testing/sim/simulated_host/host.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
+import { runPlan } from "./strict_changes.ts";
 
 const chaos = shortPlan(7, PROFILES.chaos, 15);
 

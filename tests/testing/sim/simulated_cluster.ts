@@ -22,6 +22,7 @@ import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts
 import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
 import { runFinalChecks, runWorld } from "../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../effects/testing/sim/world.ts";
+import { withStrictChanges } from "./strict_changes.ts";
 
 /** A node of RaftKV. */
 export type KvNode = RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>;
@@ -40,7 +41,7 @@ export function runScript(
   script: (cluster: SimulatedCluster) => Promise<void>,
   options: KvAppOptions = {},
 ): Promise<RunOutcome> {
-  const world: KvWorld = new World(kvApp(options), plan, {});
+  const world: KvWorld = new World(kvApp(options), withStrictChanges(plan), {});
   const checker = new Checker(world);
   world.workload = {
     start: () => {},

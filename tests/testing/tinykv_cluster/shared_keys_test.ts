@@ -7,13 +7,13 @@ import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
 import { addTallies, emptyTally } from "../../../effects/testing/sim/observe/tally.ts";
 import { CALM, type Faults } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
-import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { some } from "../../support/either.ts";
 import { Client } from "./client.ts";
 import { assertGood, DELAYS, ELECTION_MS, seeds, withCluster } from "./setup.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
+import { runPlan } from "../sim/strict_changes.ts";
 
 const FAULTS: Faults = {
   ...CALM,

@@ -3,6 +3,7 @@
 //
 // The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its
 // vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted.
+// Only plans with `STRICT_CHANGES` have this check.
 import * as O from "fp-ts/lib/Option.js";
 import type { Node } from "../../../../core/node.ts";
 import type { Check } from "../../../replay/checks/check.ts";

@@ -27,3 +27,9 @@ export interface Plan {
   /** Whether the lasting phase follows the fault phase. The seed chooses its faults. Default: false. */
   readonly lasting?: boolean;
 }
+
+/**
+ * Marks a plan of raftfold's own tests, which have stricter checks of membership changes. A user's run that has passed in
+ * an earlier release must not fail one of those.
+ */
+export const STRICT_CHANGES: unique symbol = Symbol("raftfold.strictChanges");

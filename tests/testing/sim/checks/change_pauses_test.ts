@@ -1,12 +1,14 @@
 // Every kind of membership change pauses a healthy cluster only briefly, whichever node is asked for it.
 import { assertEquals, assertGreater } from "@std/assert";
 import type { MemberChanges } from "../../../../effects/runtime/node/contract/raft_node.ts";
-import { runPlan, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
+import { runPlan as runUsersPlan, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
+import { CHANGE_PAUSES_BRIEFLY } from "../../../../effects/testing/sim/checks/change_pauses.ts";
 import { addressOf } from "../../../../effects/testing/sim/simulated_host/environment.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
-import { releaseTest } from "../../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
+import { runPlan, withStrictChanges } from "../strict_changes.ts";
 
 /** The three voters, a learner, and a running node that is not a member. */
 type Ids = Record<"leader" | "first" | "second" | "learner" | "newcomer", number>;
@@ -36,7 +38,7 @@ const KINDS: Readonly<Record<string, (ids: Ids) => MemberChanges>> = {
 };
 
 async function tryChange(kind: string, asked: keyof Ids, seed: number): Promise<void> {
-  const world = new World(counterApp, planOf([], { seed }), {});
+  const world = new World(counterApp, withStrictChanges(planOf([], { seed })), {});
   const { failure } = await runWorld(world, async () => {
     await Promise.all(world.hosts.map((host) => host.start()));
     const clients = proposals(world);
@@ -86,4 +88,22 @@ releaseTest("only another injected fault excuses the pause of a membership chang
     if (crashes === 0) assertEquals(total.excused, 0);
     assertGreater(crashes === 0 ? total.verified : total.excused, 0);
   }
+});
+
+/** Keeps transferring leadership for two seconds. That pauses writes, but the simulator does not know it as a fault. */
+const transfers: typeof proposals = (world) => {
+  async function work(): Promise<void> {
+    await world.sleep(2_900);
+    while (world.clock.now() < 4_900) {
+      void world.leader?.raft?.transferLeadership(world.leader.id % 3 + 1);
+      await world.sleep(1);
+    }
+  }
+  return { ...proposals(world), start: () => world.watch(work()) };
+};
+
+landingTest("a user's run has no check of the pause, as in 0.10.0", async () => {
+  const plan = planOf([{ type: "memberChanges", at: 2_890, node: 3, change: "swap" }], { seconds: 5 });
+  assertEquals((await runPlan(counterApp, plan, { workload: transfers })).failure?.check, CHANGE_PAUSES_BRIEFLY);
+  assertEquals((await runUsersPlan(counterApp, plan, { workload: transfers })).failure?.check, undefined);
 });

@@ -1,10 +1,10 @@
 // The check of confirmed membership changes applies to every change of a calm run, and excuses none of them.
 import { assertEquals, assertGreater } from "@std/assert";
-import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
 import { releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, proposals, shortPlan } from "../setup.ts";
+import { runPlan } from "../strict_changes.ts";
 
 releaseTest("without other faults, every membership change would survive its leader", async () => {
   const total = { excused: 0, verified: 0 };

@@ -4,9 +4,9 @@ import { clientWorkload } from "../../../../effects/testing/sim/clients/workload
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import type { Failure } from "../../../../effects/testing/sim/observe/outcome.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { type Bug, counterApp, PLANTED } from "./planted_counters.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";
+import { runPlan } from "../strict_changes.ts";
 
 /** The maximum number of runs allowed to find a bug. */
 const RUNS = 12;

@@ -11,10 +11,10 @@ import { clientWorkload } from "../../../../effects/testing/sim/clients/workload
 import { type KvApp, kvApp } from "../../../../effects/testing/sim/kv_app.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { bytes } from "../../../support/bytes.ts";
 import { right } from "../../../support/either.ts";
 import { releaseTest } from "../../../support/tiers.ts";
+import { runPlan } from "../strict_changes.ts";
 
 type KvOperation = ClientOperation<KvCommand, KvReply, KvQuery, KvAnswer>;
 

@@ -20,6 +20,7 @@ import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import { servedReport } from "../../../runtime/diagnosis/faulty_cluster.ts";
 import { counterApp } from "../setup.ts";
 import { type Truth, untruthsIn, untruthsInStatus } from "./truth.ts";
+import { withStrictChanges } from "../strict_changes.ts";
 
 type CounterWorld = World<number, number, null, number>;
 
@@ -61,7 +62,7 @@ export async function diagnosedRun(plan: Plan, scenario: Scenario, folder: strin
       close: async (why) => void await Promise.all(open().map((inner) => inner.close(why))),
     };
   };
-  const { failure } = await runWorld(new World(counterApp, plan, { recorder }), async (world) => {
+  const { failure } = await runWorld(new World(counterApp, withStrictChanges(plan), { recorder }), async (world) => {
     for (const recording of Object.values(recordings)) recording.begin(world.clock);
     const clients = new Clients(world);
     world.workload = clients;

@@ -6,11 +6,11 @@ import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import type { RunOutcome, Tally } from "../../../../effects/testing/sim/observe/outcome.ts";
 import type { PlannedEvent } from "../../../../effects/testing/trials/events.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { addTallies, emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 import type { SimWorld } from "../../../../effects/testing/sim/workload.ts";
 import { counterApp, planOf, proposals } from "../setup.ts";
 import { releaseTest } from "../../../support/tiers.ts";
+import { runPlan } from "../strict_changes.ts";
 
 /** Observations from a run. */
 interface Seen {

@@ -4,10 +4,10 @@ import { EVENTS } from "../../../../effects/testing/trials/schedule.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILE_NAMES, PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { addTallies, emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 import { counterApp, proposals, shortPlan } from "../setup.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";
+import { runPlan } from "../strict_changes.ts";
 
 Deno.test("a plan depends only on its seed and options", () => {
   const options = { faults: PROFILES.chaos };

@@ -15,6 +15,7 @@ import { StrictCheck } from "./check.ts";
 import { STATE_BYTES, withLargeState } from "./large_state.ts";
 import { delaysChanges, type Excuse } from "./limits.ts";
 import { drawStrictScenario, type StrictScenario } from "./scenario.ts";
+import { withStrictChanges } from "../strict_changes.ts";
 
 export const FREED_NODE_SERVES = "A node serves once its disk is freed";
 
@@ -43,7 +44,11 @@ type Ledger = Pick<StrictCheck<unknown, unknown, unknown, unknown>, "excuses" | 
 /** A change of members may wait for a slow leader that has the highest priority. The seed then runs again without it. */
 export async function runStrict(plan: StrictPlan): Promise<StrictOutcome> {
   const { scenario } = plan;
-  const world = new World(kvApp({ durable: plan.seed % 3 === 0 || scenario.freedAfterMs !== undefined }), plan, {});
+  const world = new World(
+    kvApp({ durable: plan.seed % 3 === 0 || scenario.freedAfterMs !== undefined }),
+    withStrictChanges(plan),
+    {},
+  );
   const fail = world.fail.bind(world);
   let ledger: Ledger | undefined;
   let mustRerun = false;
