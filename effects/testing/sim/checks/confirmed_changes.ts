@@ -1,15 +1,15 @@
 // Checks that a membership change which has succeeded would survive the loss of the leader. A configuration takes effect
 // when it is applied, so a majority of the new voters must have stored that the change is committed.
 //
-// A call may succeed without that, so a missing majority is excused in these cases, whether or not an injected fault
-// caused them. Each excuse is counted and noted in the run's history.
+// A call may succeed without that, so a missing majority is excused and counted in these cases:
 // - The node that was asked has stopped or restarted during the call.
 // - The call has reached its deadline.
-// - The leader is lost: no node leads in the term of the change, or some node has a higher term.
+// - The leader is lost: no node leads in the term of the change, some node has a higher term, or no leader has applied
+//   the change.
+// - Injected corruption may have erased the commit from enough disks.
 //
-// Two more cases pass without being counted. A change is not checked if no leader was seen to apply it. And a voter
-// whose disk has had bits flipped counts as having stored the commit. The changes that a cluster makes by itself have
-// no caller, and are not checked.
+// With `STRICT_CHANGES`, an excuse counts only once the simulator has injected a fault. A user's workload can cause the
+// same without one. The changes that a cluster makes by itself have no caller, and are not checked.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type ConfigurationIds, isJoint } from "../../../../core/configuration.ts";
@@ -18,10 +18,14 @@ import type { Check, Stepped } from "../../../replay/checks/check.ts";
 import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
 import { commitOf, inspectDisk } from "../simulated_host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "../nemesis/faulty_world.ts";
+import { STRICT_CHANGES } from "../plan/plan.ts";
 
 export const CHANGE_SURVIVES = "A confirmed change survives the leader";
 
-type CheckedWorld = Pick<FaultyWorld, "clock" | "fail" | "hosts" | "leader" | "tell">;
+interface CheckedWorld extends Pick<FaultyWorld, "clock" | "fail" | "hosts" | "leader" | "plan" | "tell"> {
+  /** Whether any fault other than a membership change has been injected so far. */
+  readonly hasHadFaults: boolean;
+}
 
 /** A change of the voters, as the leader of `term` has applied it. */
 interface AppliedChange {
@@ -60,7 +64,16 @@ export class ConfirmedChanges implements Check {
     if (E.isLeft(outcome)) return;
     const voters = outcome.right.voters.toSorted((a, b) => a - b);
     const change = this.#applied.findLast((one) => `${one.voters}` === `${voters}`);
-    if (change === undefined) return; // the voters are the first ones, or their leader fell before it had applied them
+    const mayExcuse = world.hasHadFaults || !(STRICT_CHANGES in world.plan);
+    const fail = (what: string): void =>
+      world.fail(CHANGE_SURVIVES, `node ${host.id} confirmed the voters ${voters.join(", ")}, but ${what}`);
+    if (change === undefined) {
+      const areFirstVoters = voters.length === world.plan.nodes && voters.at(-1) === world.plan.nodes;
+      if (areFirstVoters) return;
+      if (!mayExcuse) return fail("no leader has applied that change");
+      this.counted.excused++;
+      return;
+    }
     const term = Math.max(change.term, termAtStart);
     const excuse = hasStopped || host.raft !== raft
       ? "its node has stopped"
@@ -70,24 +83,25 @@ export class ConfirmedChanges implements Check {
       ? "its leader is lost"
       : null;
     const informed = await this.#informed(change);
+    const corrupt = voters.filter((id) => !informed.includes(id) && world.hosts[id - 1].diskFaults.has("flippedBits"));
     if (2 * informed.length > voters.length) {
       this.counted.verified++;
-    } else if (excuse !== null) {
+    } else if (2 * (informed.length + corrupt.length) > voters.length) {
+      this.counted.excused++;
+    } else if (excuse !== null && mayExcuse) {
       this.counted.excused++;
       world.tell(`The change has succeeded without a confirmation, because ${excuse}.`);
     } else {
-      const what = `only [${informed.join(", ")}] have stored that entry ${change.index} is committed`;
-      world.fail(CHANGE_SURVIVES, `node ${host.id} confirmed the voters ${voters.join(", ")}, but ${what}`);
+      fail(`only [${informed.join(", ")}] have stored that entry ${change.index} is committed`);
     }
   }
 
-  /** The voters that would know of `change` after a power failure now. Injected corruption may have erased that. */
+  /** The voters that would know of `change` after a power failure now. */
   async #informed({ index, voters }: AppliedChange): Promise<readonly NodeId[]> {
     const { clock, hosts } = this.#world;
     const answers = await Promise.all(voters.map(async (id) => {
-      const { disk, diskFaults } = hosts[id - 1];
-      const found = await inspectDisk(disk, clock);
-      return diskFaults.has("flippedBits") || (E.isRight(found) && commitOf(found.right) >= index);
+      const found = await inspectDisk(hosts[id - 1].disk, clock);
+      return E.isRight(found) && commitOf(found.right) >= index;
     }));
     return voters.filter((_, i) => answers[i]);
   }

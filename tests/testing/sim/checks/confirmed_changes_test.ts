@@ -1,10 +1,14 @@
 // The check of confirmed membership changes applies to every change of a calm run, and excuses none of them.
 import { assertEquals, assertGreater } from "@std/assert";
+import { isConfChange } from "../../../../core/entry.ts";
+import { CHANGE_SURVIVES } from "../../../../effects/testing/sim/checks/confirmed_changes.ts";
+import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
+import { runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
-import { releaseTest } from "../../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
-import { counterApp, proposals, shortPlan } from "../setup.ts";
-import { runPlan } from "../strict_changes.ts";
+import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
+import { runPlan, withStrictChanges } from "../strict_changes.ts";
 
 releaseTest("without other faults, every membership change would survive its leader", async () => {
   const total = { excused: 0, verified: 0 };
@@ -22,4 +26,31 @@ releaseTest("without other faults, every membership change would survive its lea
   }
   assertEquals(total.excused, 0);
   assertGreater(total.verified, 0);
+});
+
+/** The leader's messages stop before its followers learn of the commit. Unless `isInjected`, that stands for a bug. */
+async function unconfirmedChange(plan: Plan, isInjected: boolean) {
+  const world: World<number, number, null, number> = new World(counterApp, plan, {
+    checks: [{
+      name: "partition",
+      stepped({ after: { commit, id, log, role }, before }) {
+        if (world.clock.now() < 2_000) return; // The cluster makes a change of its own when it forms.
+        if (role !== "leader" || commit === before.commit || !isConfChange(log.at(commit))) return;
+        for (const peer of world.hosts) world.network.cut(id, peer.id);
+        if (isInjected) world.fault("partitions", "The leader is partitioned.");
+      },
+    }],
+  });
+  const { failure } = await runWorld(world, async () => {
+    await Promise.all(world.hosts.map((host) => host.start()));
+    await world.sleep(2_000);
+    await world.changeMembers(world.leader!, { remove: [world.leader!.id % 3 + 1] }, 300);
+  }, 10_000);
+  return [failure?.check, world.confirmedChanges.counted.excused];
+}
+
+landingTest("only an injected fault excuses an unconfirmed change, except in a user's run", async () => {
+  assertEquals(await unconfirmedChange(planOf([]), false), [undefined, 1]);
+  assertEquals(await unconfirmedChange(withStrictChanges(planOf([])), true), [undefined, 1]);
+  assertEquals(await unconfirmedChange(withStrictChanges(planOf([])), false), [CHANGE_SURVIVES, 0]);
 });
