@@ -1,5 +1,6 @@
 // An operator notices that the data directories of a running RaftKV are gone, and follows the advice.
 import { assertEquals, assertMatch } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
 import { main } from "../../../effects/cli.ts";
 import { waitFor } from "../../support/wait.ts";
 import { CapturedOutput } from "../captured_output.ts";
@@ -15,6 +16,14 @@ async function run(...args: string[]): Promise<{ readonly code: number; readonly
   return { code, text: [...output.lines, ...output.errors].join(" ").replace(/\s+/g, " ") };
 }
 
+/** A directory is deleted file by file, so its node may tick while the snapshot is gone and the log is not. */
+async function removeSnapshotsFirst(directory: string): Promise<void> {
+  for (const { name } of Deno.readDirSync(directory)) {
+    if (name.endsWith(".snap")) Deno.removeSync(`${directory}/${name}`);
+  }
+  await delay(4 * Number(CALM.heartbeatMs));
+}
+
 for (const [store, part] of [["memory", ""], ["sqlite", ""], ["sqlite", "/kv"]]) {
   releaseTest(
     `a backup saves the data of deleted directories (${store}${part})`,
@@ -25,9 +34,10 @@ for (const [store, part] of [["memory", ""], ["sqlite", ""], ["sqlite", "/kv"]])
       const leader = await leaderOf(servers);
       const http = httpOf(leader);
       await write(leader, 0, 10);
-      // This leaves a snapshot file, which the node keeps opening.
+      // This leaves a snapshot file.
       assertEquals((await run("backup", world.path("earlier"), "--http", http)).code, 0);
       await write(leader, 10, 20);
+      if (part === "") await removeSnapshotsFirst(world.path(`${leader.node.status().id}/raft`));
       for (const id of IDS) await Deno.remove(world.path(id) + part, { recursive: true });
       await write(leader, 20, 30);
 

@@ -71,6 +71,11 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
   #making: Promise<Option<Snapshot>> | null = null;
   #latest: Option<Snapshot> = O.none;
+  /**
+   * False if restoring `#latest` has deleted its file. A tick must not open the file to learn that: while the data
+   * directory is being deleted, the failure would stop a node that may hold the last copy of the data.
+   */
+  #hasFile: boolean;
   /** The earliest time for an automatic retry after a failed snapshot. */
   #retryAt = 0;
   readonly #sending = new Map<NodeId, EntryId>();
@@ -94,6 +99,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#parts = parts;
     this.#latest = made;
     if (O.isSome(made)) parts.disk.snapshotBytes = this.#storedBytes(made.value);
+    this.#hasFile = parts.disk.snapshotBytes > 0;
   }
 
   /** True unless a snapshot is in progress or has failed recently. */
@@ -160,7 +166,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
     // The file is a second copy of the state, but it can be restored only while the log continues from it.
     const isWanted = latest.index >= node.log.snapshot.index && isAmple(disk.own);
-    if (isWanted && this.#storedBytes(latest) > 0 || applier.corruption !== null) return;
+    if (isWanted && this.#hasFile || applier.corruption !== null) return;
     this.#latest = O.none;
     this.compactedTo(node.log.snapshot.index);
     this.#drop(latest.index).catch((error) => this.failed(error));
@@ -314,6 +320,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   restored(snapshot: Snapshot): void {
     this.#latest = O.some(snapshot);
     this.#parts.disk.snapshotBytes = this.#storedBytes(snapshot);
+    this.#hasFile = this.#parts.disk.snapshotBytes > 0;
     this.#removeOthers();
     this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
   }
@@ -411,7 +418,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       this.counters.snapshotsMade++;
       logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
       events.emit({ type: "SnapshotMade", index, size });
-      if (O.isNone(this.#latest) || this.#latest.value.index <= index) this.#latest = O.some(snapshot);
+      if (O.isNone(this.#latest) || this.#latest.value.index <= index) {
+        this.#latest = O.some(snapshot);
+        this.#hasFile = true;
+      }
       this.#removeOthers();
       return this.#offer(snapshot);
     } catch (error) {
