@@ -9,7 +9,7 @@ import { concatBytes } from "../../../effects/runtime/bytes.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
 import type { Files } from "../message_log/recorded_runs.ts";
 import { elect } from "../message_log/tinykv_lines.ts";
@@ -328,10 +328,7 @@ Deno.test("an impossible length of an omitted payload is refused", () => {
   assertMatch(E.isLeft(result) ? result.left.message : "", /^log:2: .*length/);
 });
 
-Deno.test("a header with too many nodes is refused", () => {
-  const result = checkLog([
-    JSON.stringify({ nodes: Array.from({ length: 1_001 }, (_, i) => i + 1) }),
-    '{"type":"Beat"}',
-  ]);
-  assertMatch(E.isLeft(result) ? result.left.message : "", /^log:1: a header may list 1000 nodes, got 1001/);
+releaseTest("a header may list more than 1,000 nodes, as in 0.10.0", () => {
+  const header = JSON.stringify({ nodes: Array.from({ length: 1_001 }, (_, i) => i + 1) });
+  assertEquals(check([header, '{"node":1,"type":"Campaign"}']), "passed");
 });

@@ -49,9 +49,6 @@ export function isRecordedStep(text: string): boolean {
 /** The limit of a `Date`. */
 const MAX_TIME_MS = 8.64e15;
 
-/** The reducer's time for a configuration grows with the cube of its size. */
-const MAX_HEADER_NODES = 1_000;
-
 /** Each ignored field costs another attempt to decode its line. */
 const MAX_IGNORED_FIELDS = 20;
 
@@ -269,9 +266,6 @@ export class LogReader implements EventReader {
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
-    if (voters.length > MAX_HEADER_NODES) {
-      throw this.#failure(`a header may list ${MAX_HEADER_NODES} nodes, got ${voters.length}`);
-    }
     const model = this.#model = this.#unwrap(newNode({ id: voters[0], options, voters }));
     const states = nodes.map((node, i) =>
       isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
