@@ -276,6 +276,11 @@ export interface LogGroup {
   readonly isCommitAmbiguous?: boolean;
   /** What happens to the nodes, if `fuzz` wrote the log. It then has every crash and every compaction. */
   readonly facts?: readonly { readonly kind: string; readonly node: NodeId; readonly line: number }[] | undefined;
+  /**
+   * Present if `fuzz` has waited in vain at the end of these events, while every message arrived. A missing message was
+   * then never sent. The times are simulated, and `timeoutMs` is one election timeout.
+   */
+  readonly lossless?: { readonly timeoutMs: number; readonly tickMs: number };
 }
 
 /** A likely reason why a group has no leader or makes no progress. Unlike a violation, it proves no bug. */

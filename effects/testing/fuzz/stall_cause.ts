@@ -1,12 +1,13 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
 //
-// The finders in `stall/` know that every message arrives by then, so one missing message is evidence. Those of a log
-// must allow for loss. Both report the same facts to the table in `hints/kinds.ts`.
-import { isFromLeader } from "../../replay/checks/causes/history.ts";
+// The finders of `replay` detect every kind of stall that a log can show. `stall/` adds the facts that need the whole run,
+// and the kinds that only a run without loss can show. `hints/kinds.ts` words them all.
+import { isFromLeader, type Transit } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";
 import { HANDLER_HINTS, hintOf } from "../../replay/message_log/hints/kinds.ts";
 import type { Hint } from "../../replay/message_log/log_event.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";
 import { mistakeOfStall, reasonForHost } from "./host_cause.ts";
@@ -14,9 +15,18 @@ import { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
 import type { Churn, Stall } from "./run.ts";
 import { findElectionStall } from "./stall/elections.ts";
-import { type HealthyPeriod, MIN_REPEATS, periodOf } from "./stall/healthy_period.ts";
-import { findLeaderChanges, findStaleLeader, leaderTermsIn } from "./stall/leader_changes.ts";
+import {
+  findIn,
+  type HealthyPeriod,
+  MIN_REPEATS,
+  periodOf,
+  shortestTimeoutOf,
+  withFacts,
+} from "./stall/healthy_period.ts";
 import { findReplicationStall, reignOf } from "./stall/replication.ts";
+
+/** Only the latest terms are searched, because each needs a pass over the run. */
+const MAX_TERMS = 20;
 
 /** The causes in the adapter, for a run whose messages show nothing. */
 const ADAPTER_CAUSES: readonly Cause<ObservedRun>[] = [
@@ -66,24 +76,37 @@ export function reasonForStall(cluster: Cluster, stall: Stall, hints: readonly H
   const { behind, elapsedMs, nodes, startMs } = stall;
   // The first half of the wait may still hold the messages of the faults.
   const period = periodOf(new ObservedRun(cluster), nodes, startMs + elapsedMs / 2, startMs + elapsedMs);
-  return reasonIn(period, hints, () => {
-    const terms = leaderTermsIn(period);
-    if (terms.length === 0) return findElectionStall(period);
-    const found = findStaleLeader(period) ?? (terms.length > MIN_REPEATS ? findLeaderChanges(period) : null);
-    if (found !== null || terms.length > MIN_REPEATS || cluster.settings.electionsOnly) return found;
-    const reigns = terms.map((term) => reignOf(period, term));
-    return findReplicationStall(reigns.reduce((a, b) => b.requests.length > a.requests.length ? b : a), behind);
-  });
+  return reasonIn(period, behind, hints);
 }
 
 export function reasonForChurn(cluster: Cluster, { elapsedMs }: Churn, hints: readonly Hint[]): Reason {
   const period = periodOf(new ObservedRun(cluster), cluster.ids, 0, elapsedMs);
-  return reasonIn(period, hints, () => findLeaderChanges(period));
+  return reasonIn(period, cluster.ids, hints);
 }
 
-function reasonIn({ run, startMs }: HealthyPeriod, hints: readonly Hint[], find: () => FoundHint | null): Reason {
+function findStall(period: HealthyPeriod, behind: readonly number[]): FoundHint | null {
+  const { requests, run } = period;
+  const terms = [...groupBy(requests.filter(isFromLeader), ({ term }) => term).values()];
+  if (terms.length === 0) return findElectionStall(period);
+  const found = findIn(period, requests);
+  const change = withFacts(found, "stale-leader") ?? withFacts(found, "leader-campaigns") ??
+    withFacts(found, "no-heartbeats") ??
+    withFacts(found, "campaigns-despite-heartbeats", ({ silence }) => ({
+      hasShortTimeout: shortestTimeoutOf(run) <= 2 * (silence?.ms ?? 0),
+    }));
+  if (change !== null || run.cluster.settings.electionsOnly) return change;
+  const findInTerm = ([{ term }]: readonly Transit[]): FoundHint | null =>
+    findReplicationStall(reignOf(period, term), behind);
+  if (terms.length <= MIN_REPEATS) return findInTerm(terms.reduce((a, b) => b.length > a.length ? b : a));
+  // A follower that its leaders neglect keeps deposing them.
+  const neglects = terms.slice(-MAX_TERMS).map(findInTerm).filter((one) => one?.facts.kind === "lagging-follower");
+  return neglects.length >= MIN_REPEATS ? neglects[neglects.length - 1] : null;
+}
+
+function reasonIn(period: HealthyPeriod, behind: readonly number[], hints: readonly Hint[]): Reason {
+  const { run, startMs } = period;
   // Every kind of stall argues from a missing message, which may be one of those that were not understood.
-  const found = isSilent(run) || run.unknown.some((ms) => ms >= startMs) ? null : find();
+  const found = isSilent(run) || run.unknown.some((ms) => ms >= startMs) ? null : findStall(period, behind);
   const hint = found && hintOf(found, { isSimulated: true, isDriven: true, hasAllSends: true }, { nameOf: String });
   if (run.cluster.machines.transcript.isOwn) return reasonForHost(run, found && mistakeOfStall(run, found.facts), hint);
   const diagnosis = hint?.diagnosis ?? diagnose(ADAPTER_CAUSES, run);

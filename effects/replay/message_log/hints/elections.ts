@@ -43,8 +43,11 @@ interface Candidacy {
   readonly voters: Map<NodeId, Voter>;
   /** The terms in which a majority's votes reached the node. */
   readonly wonTerms: Set<number>;
-  /** Whether the votes of its peers have made a majority without its own. */
-  hasSpareVote: boolean;
+  /** The rounds since its last real campaign in which a majority's pre-votes reached it. */
+  readonly wonPreVotes: Set<number>;
+  /** The peers whose votes made its latest majority, with their lines, and the most votes of peers in any majority. */
+  winningVotes: readonly (readonly [voter: NodeId, line: number])[];
+  maxVotes: number;
   /** Whether the node went back to being a follower. */
   hasYielded: boolean;
   /** Whether its last campaign ended the outage. */
@@ -186,15 +189,26 @@ class Elections {
     // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
     if (verdict === "refused" && isDefaultLog(this.#group) && earlier !== "granted" && earlier !== "refused") return;
     voter.answer = { line, term, verdict: this.#isUnexplained(vote, candidacy) ? "unexplained" : verdict };
-    if (verdict !== "granted" || !isDelivered || term === 0 || term !== candidacy.term) return;
+    if (verdict !== "granted" || !isDelivered) return;
     // A later term has ended the campaign.
-    if (term < (this.#seenTerms.get(vote.candidate) ?? 0)) return;
-    const votes = [...candidacy.voters].filter(([id, { answer }]) =>
-      answer?.verdict === "granted" && answer.term === term && !this.#group.played.has(id)
+    if (term > 0 && (term !== candidacy.term || term < (this.#seenTerms.get(vote.candidate) ?? 0))) return;
+    // Pre-votes have no term, so only a lossless run shows which round they belong to.
+    if (term === 0 && (!this.#group.lossless || candidacy.wonTerms.size > 0)) return;
+    const since = term === 0 ? candidacy.roundLines[1] : 0;
+    const votes = [...candidacy.voters].flatMap(([id, { answer }]) =>
+      answer?.verdict === "granted" && answer.term === term && answer.line > since && !this.#group.played.has(id)
+        ? [[id, answer.line] as const]
+        : []
     );
-    const majority = majorityOf((this.#group.voters ?? this.#group.nodes).length);
-    if (votes.length + 1 >= majority) candidacy.wonTerms.add(term);
-    candidacy.hasSpareVote ||= votes.length >= majority;
+    if (votes.length + 1 < majorityOf(this.#size)) return;
+    if (term > 0) candidacy.wonTerms.add(term);
+    else candidacy.wonPreVotes.add(candidacy.rounds);
+    candidacy.winningVotes = votes;
+    candidacy.maxVotes = Math.max(candidacy.maxVotes, votes.length);
+  }
+
+  get #size(): number {
+    return (this.#group.voters ?? this.#group.nodes).length;
   }
 
   #isUnexplained(vote: Vote, { last, node, term }: Candidacy): boolean {
@@ -222,7 +236,9 @@ class Elections {
       roundLines: [line, line],
       voters: new Map(),
       wonTerms: new Set(),
-      hasSpareVote: false,
+      wonPreVotes: new Set(),
+      winningVotes: [],
+      maxVotes: 0,
       hasYielded: false,
       hasWon: false,
     }));
@@ -230,6 +246,8 @@ class Elections {
     if (term > 0) {
       if (term <= seen.term) return candidacy;
       seen.term = term;
+      candidacy.wonPreVotes.clear();
+      if (candidacy.wonTerms.size === 0) candidacy.maxVotes = 0;
       candidacy.term = Math.max(candidacy.term, term);
       entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
       // Each voter's log may show different campaigns.
@@ -265,16 +283,23 @@ class Elections {
     return [{ facts: { kind: "quorum-lost", leader: node }, quotes: [[line, "it steps down"]] }];
   }
 
-  #unclaimedWin({ hasSpareVote, node, term, voters, wonTerms }: Candidacy): readonly FoundHint[] {
+  #unclaimedWin({ maxVotes, node, term, winningVotes, wonPreVotes, wonTerms }: Candidacy): readonly FoundHint[] {
     const group = this.#group;
-    if (
-      isDefaultLog(group) || !wonTerms.has(term) || wonTerms.size < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)
-    ) return [];
+    const isPreVote = wonTerms.size === 0;
+    const wins = (isPreVote ? wonPreVotes : wonTerms).size;
+    if (isDefaultLog(group) || wins < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)) return [];
+    // The appends that followed an earlier win may have been lost.
+    if (!wonTerms.has(term) && !group.lossless) return [];
     return [{
-      facts: { kind: "votes-without-leader", node, term, isPreVote: false, hasSpareVote },
-      quotes: [...voters].flatMap(([id, { answer }]): Quote[] =>
-        answer?.verdict === "granted" ? [[answer.line, `${nodesIn(group, id)} grants its vote`]] : []
-      ),
+      facts: {
+        kind: "votes-without-leader",
+        node,
+        term: [...wonTerms].at(-1) ?? term,
+        isPreVote,
+        hasSpareVote: maxVotes >= majorityOf(this.#size),
+        ...group.lossless && { hasAllVotes: maxVotes === this.#size - 1 },
+      },
+      quotes: winningVotes.map(([id, line]) => [line, `${nodesIn(group, id)} grants its vote`]),
     }];
   }
 
@@ -283,7 +308,8 @@ class Elections {
     const split = [...terms].filter(([, candidates]) => candidates.size > 1);
     const answers = [...candidacies.values()].flatMap(({ voters }) => [...voters.values()].map(({ answer }) => answer));
     // Nodes that cannot reach each other also campaign in the same terms.
-    const isContested = answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
+    const isContested = group.lossless ||
+      answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
     if (
       !isContested || split.length < (hasFailed(group) || isDefaultLog(group) ? 3 : 6) ||
       3 * split.length < 2 * terms.size

@@ -1,4 +1,4 @@
-// Suggests why a group has no leader or makes no progress.
+// Suggests why a group has no leader or makes no progress. `fuzz` passes the end of a failed run to the same finders.
 //
 // Lost messages, partitions and a log that stops in mid-flight are all normal. So a hint needs a pattern that repeats,
 // and most hints also need it to last until the end of the log. A failed test lowers the thresholds.
@@ -29,15 +29,29 @@ interface Outline {
 
 /** Returns the hints for one group, most important first. */
 export function findHints(group: LogGroup): readonly Hint[] {
+  const isDriven = group.facts !== undefined;
+  const setting = { isDriven, isSimulated: isDriven || group.test !== null, hasAllSends: false };
+  return findFacts(group).slice(0, MAX_HINTS).map((found) => {
+    const hint = hintOf(found, setting, group);
+    const notes = new Map(hint.evidence.map(({ line, note }) => [lineAt(group, line), note]));
+    return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
+  });
+}
+
+function lineAt({ events }: LogGroup, position: number): number {
+  return position === 0 ? 0 : events.get(position - 1).line;
+}
+
+/** The facts of the hints. Their quotes have positions instead of lines. */
+export function findFacts(group: LogGroup): readonly FoundHint[] {
   // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
   const events = group.events.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
   const { isPlain, logged, reigns } = outlineOf(events);
   // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
-  const played = new Set([...group.played, ...group.nodes.filter((node) => !logged.has(node))]);
-  const lineAt = (position: number): number => position === 0 ? 0 : group.events.get(position - 1).line;
+  const played = new Set([...group.played, ...group.lossless ? [] : group.nodes.filter((node) => !logged.has(node))]);
   const happens = (kind: "compaction" | "crash", node: NodeId, after: number, before: number): boolean | undefined =>
     group.facts?.some((one) =>
-      one.kind === kind && one.node === node && one.line > lineAt(after) && one.line < lineAt(before)
+      one.kind === kind && one.node === node && one.line > lineAt(group, after) && one.line < lineAt(group, before)
     );
   const numbered: NumberedGroup = {
     ...group,
@@ -63,13 +77,7 @@ export function findHints(group: LogGroup): readonly Hint[] {
   }
   // The stall that follows from a handler's wrong answer would suggest another cause.
   const ofHandlers = hints.filter(({ facts }) => isHandlerHint(facts));
-  const isDriven = group.facts !== undefined;
-  const setting = { isDriven, isSimulated: isDriven || group.test !== null, hasAllSends: false };
-  return (ofHandlers.length > 0 ? ofHandlers : hints).slice(0, MAX_HINTS).map((found) => {
-    const hint = hintOf(found, setting, group);
-    const notes = new Map(hint.evidence.map(({ line, note }) => [lineAt(line), note]));
-    return { ...hint, evidence: [...notes].map(([line, note]) => ({ line, note })) };
-  });
+  return ofHandlers.length > 0 ? ofHandlers : hints;
 }
 
 function outlineOf(events: Events): Outline {
@@ -93,8 +101,8 @@ function isHostInput({ happened }: LogEvent): boolean {
 }
 
 /** Whether a log without unreadable lines can show that a message is missing. Most hints argue from one. */
-function showsAbsence({ events, format, gap }: LogGroup): boolean {
-  if (!FORMATS[format].hasWholeCalls) return true;
+function showsAbsence({ events, format, gap, lossless }: LogGroup): boolean {
+  if (lossless || !FORMATS[format].hasWholeCalls) return true;
   // Without times or complete causes, merging cannot restore the order of the nodes' messages.
   const isUnordered = gap !== null &&
     events.some(({ at, line }, i) => at === null && i > 0 && line < events.get(i - 1).line);

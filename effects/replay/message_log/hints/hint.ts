@@ -29,8 +29,8 @@ export function evidenceOf(quotes: readonly Quote[]): readonly ProofLine[] {
   return [...notes].sort(([a], [b]) => a - b).map(([line, note]) => ({ line, note }));
 }
 
-export function hasFailed({ test }: LogGroup): boolean {
-  return test?.outcome === "failed";
+export function hasFailed({ lossless, test }: LogGroup): boolean {
+  return test?.outcome === "failed" || lossless !== undefined;
 }
 
 /**

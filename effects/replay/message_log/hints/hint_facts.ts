@@ -2,7 +2,7 @@
 // selects their causes.
 //
 // A log lacks the lost messages, and usually the times, crashes and snapshots. A fact that needs them is optional, and
-// only the finders of `fuzz` report it.
+// is known only while `fuzz` explains a failure.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { RefusalReason } from "../log_event.ts";
 
@@ -61,6 +61,11 @@ export interface WrongRefusal {
 interface Link {
   leader: NodeId;
   node: NodeId;
+}
+
+/** The longest time before a campaign in which a follower got nothing from its leader. */
+export interface Silence extends Link {
+  ms: number;
 }
 
 /** What may remove an entry from a follower's log. The snapshot and the append end before that entry. */
@@ -133,17 +138,17 @@ interface FactsByKind
     isHasty?: boolean;
   };
 
-  // Leaders that are replaced. `silence` is the time before the last such campaign in which the follower got nothing.
+  // Leaders that are replaced.
   "campaigns-despite-heartbeats": {
     terms: number;
-    silence?: Link & { ms: number };
+    silence?: Silence;
     /** Whether each such node had campaigned in the leader's term, and whether each had rejected the last append. */
     wasCandidate?: boolean;
     hadRejected?: boolean;
     /** Whether some election timeout in the run is not much longer than that silence. */
     hasShortTimeout?: boolean;
   };
-  "no-heartbeats": { terms: number; silence?: Link & { ms: number }; sendsSome: boolean };
+  "no-heartbeats": { terms: number; silence?: Silence; sendsSome: boolean };
   "frequent-elections": { leaders: number; hasSlowNode: boolean };
   "leader-campaigns": { leader: NodeId; terms: number };
   "stale-leader": {

@@ -63,6 +63,8 @@ class Follower {
   isRejecting = false;
   /** Whether the follower lagged when the latest heartbeat or empty append reached it. */
   wasLagging = false;
+  /** The time since which it has lacked an entry, without getting an entry, a snapshot or an append to reject. */
+  neglectedSince = NaN;
   lastResponseLine = 0;
   /** The number of requests, minus that of responses. Merging can put a response before its request. */
   missingResponses = 0;
@@ -77,6 +79,13 @@ class Follower {
   readonly idle = new Streak();
   /** Appends after a rejection that start no earlier than the rejected one. */
   readonly repeats = new Streak();
+  /**
+   * The rejections and snapshots since an append last advanced the follower, and the lowest previous index that it has
+   * rejected. Without loss, these count as repetitions even if they differ from each other.
+   */
+  readonly allRejections = new Streak();
+  readonly allSnapshots = new Streak();
+  lowestRejected = Infinity;
   /** Snapshots that end no later than what had already reached the follower, and the index of the latest one. */
   readonly snapshots = new Streak();
   snapshotIndex = 0;
@@ -102,6 +111,8 @@ class Leader {
   readonly term: number;
   readonly #firstLine: number;
   readonly #followers = new Map<NodeId, Follower>();
+  /** The time of the latest event, or NaN. */
+  #now = NaN;
   #hasSteppedDown = false;
   #sendsHeartbeats = false;
   /** The highest index that the leader's appends show, and the first line that shows it. */
@@ -121,6 +132,7 @@ class Leader {
     this.id = id;
     this.term = term;
     this.#firstLine = line;
+    for (const node of group.lossless ? group.nodes : []) if (node !== id) this.#follower(node);
   }
 
   /** Merging can put rejections before the leader's first append. */
@@ -132,7 +144,8 @@ class Leader {
     }
   }
 
-  take({ happened, line, node }: LogEvent): void {
+  take({ at, happened, line, node }: LogEvent): void {
+    this.#now = at ?? NaN;
     if ("status" in happened && node === this.id) {
       const { isStart, role = "leader" } = happened.status;
       this.#hasSteppedDown ||= isStart === true || role !== "leader";
@@ -178,6 +191,7 @@ class Leader {
       const { entries, prev } = message.type === "Append" ? message : { entries: [], prev: message.snapshot };
       const last = prev.index + entries.length;
       if (last > this.#lastIndex && message.type === "Append") {
+        for (const one of this.#followers.values()) if (one.match >= this.#lastIndex) one.neglectedSince = this.#now;
         [this.#lastIndex, this.#lastIndexLine] = [last, line];
         this.#unsent.reset();
       }
@@ -185,6 +199,7 @@ class Leader {
       const own = prev.term === this.term ? prev : entries.find(({ term }) => term === this.term || term === 0);
       this.#ownIndex = Math.min(this.#ownIndex, own?.index ?? Infinity);
       if (message.type !== "Append" || entries.length > 0 || last >= this.#lastIndex) follower.idle.reset();
+      if (message.type !== "Append" || entries.length > 0) follower.neglectedSince = this.#now;
       if (prev.index < follower.prev) follower.repeats.reset();
       follower.openRejection = 0;
     }
@@ -210,6 +225,7 @@ class Leader {
     }
     if (message.type === "InstallSnapshot") {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
+      follower.allSnapshots.add(line);
       follower.snapshotIndex = message.snapshot.index;
       return void Object.assign(follower, { reached: message.snapshot.index, isRejecting: false, wasLagging: false });
     }
@@ -236,7 +252,17 @@ class Leader {
   #takeAppendResponse({ hint, index }: AppendResponse, follower: Follower, line: number): void {
     if (O.isNone(hint)) follower.shorterAppend = follower.openShorterAppend ?? follower.shorterAppend;
     follower.openShorterAppend = null;
-    if (O.isSome(hint)) return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
+    if (O.isSome(hint)) {
+      follower.neglectedSince = this.#now;
+      follower.allRejections.add(follower.appendLine);
+      follower.lowestRejected = Math.min(follower.lowestRejected, index);
+      return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
+    }
+    if (follower.appendLine > follower.allSnapshots.last && (index > follower.match || index >= this.#lastIndex)) {
+      follower.allRejections.reset();
+      follower.allSnapshots.reset();
+      follower.lowestRejected = Infinity;
+    }
     follower.repeats.reset();
     follower.openRejection = 0;
     follower.isRejecting = false;
@@ -281,11 +307,18 @@ class Leader {
   }
 
   #diagnoseFollower(id: NodeId, follower: Follower): readonly FoundHint[] {
-    const { appendLine, failedCalls, idle, match, matchLine, openRejection, prev, repeats, snapshots, unanswered } =
-      follower;
+    const { appendLine, failedCalls, idle, match, matchLine, openRejection, unanswered } = follower;
+    const { lossless } = this.#group;
+    const { prev, repeats, snapshots } = lossless
+      ? { prev: follower.lowestRejected, repeats: follower.allRejections, snapshots: follower.allSnapshots }
+      : follower;
+    const repeatsSnapshots = snapshots.count >= this.#min(3, 8);
     const node = nodesIn(this.#group, id);
     const link = { leader: this.id, node: id };
-    if (repeats.count >= this.#min(3, 8)) {
+    const isNeglected = lossless !== undefined && match < this.#lastIndex &&
+      2 * (this.#now - follower.neglectedSince) >= lossless.timeoutMs;
+    // A leader may have gone back correctly, and then have stopped, or turned to snapshots.
+    if (repeats.count >= this.#min(3, 8) && !isNeglected && !(lossless && repeatsSnapshots)) {
       const isAcknowledged = prev > 0 && prev <= match;
       const [snapshotLine, shorterLine] = [follower.shorterSnapshot, follower.shorterAppend]
         .map((one) =>
@@ -317,12 +350,12 @@ class Leader {
         ],
       }];
     }
-    if (snapshots.count >= this.#min(3, 8)) {
+    if (repeatsSnapshots) {
       return [{
         facts: {
           kind: "snapshot-repeated",
           ...link,
-          count: snapshots.count + 1,
+          count: snapshots.count + (lossless ? 0 : 1),
           ...match >= follower.snapshotIndex && { isAnswered: true, isAckTooLow: false },
         },
         quotes: [[snapshots.first, "a snapshot is repeated"], [snapshots.last, "and again"]],
@@ -366,6 +399,16 @@ class Leader {
       return [{
         facts: { kind: "unanswered-requests", ...link, count: unanswered.count, answersHeartbeats: false },
         quotes: [[unanswered.first, "the first unanswered message"], [unanswered.last, "the last one"]],
+      }];
+    }
+    if (isNeglected) {
+      return [{
+        facts: { ...lagging, answersHeartbeats: false, hasRejected: openRejection > 0 },
+        quotes: [
+          [this.#lastIndexLine, `the leader has index ${this.#lastIndex}`],
+          [appendLine, `the leader's last append to ${node}`],
+          [follower.lastResponseLine, `the last response of ${node}`],
+        ],
       }];
     }
     if (failedCalls.count >= (isDefaultLog(this.#group) ? 5 : 20)) {

@@ -12,7 +12,7 @@ import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
 import { pushTo } from "../../../replay/common/push_to.ts";
 import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
-import { firstTimeoutOf, type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
+import { findIn, firstTimeoutOf, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";
 
 /** A node that does not campaign within this many election timeouts never will. */
 const MIN_PASSIVE_TIMEOUTS = 10;
@@ -25,8 +25,11 @@ type Campaign = readonly Transit[];
 /** A mistake in one handler comes first, because the others may only show its effects. */
 export function findElectionStall(period: HealthyPeriod): FoundHint | null {
   const campaigns = campaignsIn(period);
-  return findFixedTerm(period) ?? findUnclaimedWin(period, campaigns) ?? findWithheldVote(period, campaigns) ??
-    findStaleCandidate(campaigns) ?? findPassiveNodes(period) ?? findSplitVotes(period, campaigns);
+  const found = findIn(period, campaigns.flat());
+  return findFixedTerm(period) ??
+    withFacts(found, "votes-without-leader", () => factsOfWins(period.run, campaigns)) ??
+    findWithheldVote(period, campaigns) ?? findStaleCandidate(campaigns) ?? findPassiveNodes(period) ??
+    withFacts(found, "split-votes", () => factsOfTimeouts(period.run, campaigns));
 }
 
 /** The latest campaigns. A round ends when the candidate changes its term, or asks a voter again. */
@@ -61,39 +64,17 @@ function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundHint | null {
   return null;
 }
 
-function findUnclaimedWin({ requests, run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
-  const nextOf = ([{ from, sentBy }]: Campaign): Transit | undefined =>
-    campaigns.find(([one]) => one.from === from && one.sentBy > sentBy)?.[0];
-  const isDeposed = (campaign: Campaign, before: number): boolean =>
-    termsReaching(run, campaign[0].from, before) > campaign[0].term;
-  const won = campaigns.filter((campaign) => {
-    const [{ from, term, type }] = campaign;
-    const deciding = grantsOf(campaign).at(run.majority - 2)?.response;
-    if (!deciding || isDeposed(campaign, deciding.at)) return false;
-    return type === "RequestVote" ||
-      !requests.some((one) => one.type === "RequestVote" && one.from === from && one.term >= term);
-  });
-  const last = won.at(-1);
-  if (last === undefined || won.length < MIN_REPEATS) return null;
-  const [{ from: node, term, type }] = last;
-  const maxGrants = highest(won.map((campaign) => grantsOf(campaign).length));
+function factsOfWins(run: ObservedRun, campaigns: readonly Campaign[]): Partial<HintFacts<"votes-without-leader">> {
+  const won = campaigns.filter((campaign) => grantsOf(campaign).length + 1 >= run.majority);
+  const votes = won.flatMap(grantsOf).filter(({ type }) => type === "RequestVote");
   return {
-    facts: {
-      kind: "votes-without-leader",
-      node,
-      term,
-      isPreVote: type === "RequestPreVote",
-      hasSpareVote: maxGrants >= run.majority,
-      hasAllVotes: maxGrants === run.ids.length - 1,
-      hasOtherTerm: type === "RequestVote" &&
-        won.flatMap(grantsOf).every(({ response, term }) => response?.term !== term),
-      staysCandidate: won.some((campaign) => {
-        const next = nextOf(campaign);
-        return next !== undefined && !isDeposed(campaign, next.sentBy);
-      }),
-      hasHadLeader: run.requests.some(isFromLeader),
-    },
-    quotes: grantsOf(last).map(({ response, to }) => [lineOf(response), `node ${to} grants its vote`]),
+    hasOtherTerm: votes.length > 0 && votes.every(({ response, term }) => response?.term !== term),
+    staysCandidate: won.some(([{ from, sentBy, term, type }]) => {
+      const next = campaigns.find(([one]) => one.from === from && one.sentBy > sentBy)?.[0];
+      const isPromoted = type === "RequestPreVote" && next?.type === "RequestVote";
+      return next !== undefined && !isPromoted && termsReaching(run, from, next.sentBy) <= term;
+    }),
+    hasHadLeader: run.requests.some(isFromLeader),
   };
 }
 
@@ -259,19 +240,6 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   };
 }
 
-/** The terms with several candidates, if most terms have them. */
-function splitTermsOf(campaigns: readonly Campaign[]): readonly (readonly Transit[])[] {
-  const terms = new Map<number, Transit[]>();
-  for (const [first] of campaigns) if (first.type === "RequestVote") pushTo(terms, first.term, first);
-  // A rival that has already received a request of its term did not time out together with the first candidate.
-  const isTogether = ({ from, sentBy, term }: Transit): boolean =>
-    !campaigns.flat().some((one) => one.to === from && one.term === term && one.at < sentBy);
-  const split = [...terms.values()].filter(([first, ...rivals]) =>
-    rivals.some((rival) => rival.from !== first.from && isTogether(rival))
-  );
-  return split.length >= MIN_REPEATS && 3 * split.length >= 2 * terms.size ? split : [];
-}
-
 /** For each node, the times between its campaigns for real votes. */
 function intervalsOf(campaigns: readonly Campaign[]): readonly (readonly number[])[] {
   const times = new Map<number, number[]>();
@@ -284,17 +252,10 @@ function isRegular(intervals: readonly number[], tickMs: number): boolean {
   return intervals.length >= MIN_REPEATS && Math.max(...intervals) - Math.min(...intervals) <= tickMs;
 }
 
-function findSplitVotes({ run }: HealthyPeriod, campaigns: readonly Campaign[]): FoundHint | null {
-  const split = splitTermsOf(campaigns);
-  if (split.length === 0) return null;
+function factsOfTimeouts(run: ObservedRun, campaigns: readonly Campaign[]): Partial<HintFacts<"split-votes">> {
   const intervals = intervalsOf(campaigns);
   return {
-    facts: {
-      kind: "split-votes",
-      terms: split.length,
-      isRegular: intervals.every((own) => isRegular(own, run.cluster.settings.tickMs)),
-      isHasty: MIN_REPEATS * highest(intervals.flat()) < firstTimeoutOf(run),
-    },
-    quotes: split.slice(-2).flat().map((one) => [lineOf(one), `node ${one.from} campaigns in term ${one.term}`]),
+    isRegular: intervals.every((own) => isRegular(own, run.cluster.settings.tickMs)),
+    isHasty: MIN_REPEATS * highest(intervals.flat()) < firstTimeoutOf(run),
   };
 }

@@ -1,5 +1,10 @@
 // The end of a run, in which some nodes are up and connected. A missing message was then never sent.
+import type { PeerMessage } from "../../../../core/message.ts";
 import type { Transit } from "../../../replay/checks/causes/history.ts";
+import { LazyList } from "../../../replay/common/lazy_list.ts";
+import { findFacts } from "../../../replay/message_log/hints/find_hints.ts";
+import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/hints/hint_facts.ts";
+import type { LogEvent } from "../../../replay/message_log/log_event.ts";
 import type { ObservedRun } from "../observed_run.ts";
 
 /** A pattern counts once it has repeated this often. */
@@ -21,8 +26,67 @@ export function periodOf(run: ObservedRun, nodes: readonly number[], startMs: nu
   return { run, nodes, startMs, endMs, requests: run.requests.filter(isIn), responses: run.responses.filter(isIn) };
 }
 
+/** Passes some requests and their responses to the finders of `replay`. They report only on the `suspects`. */
+export function findIn(
+  { nodes, run }: HealthyPeriod,
+  requests: readonly Transit[],
+  suspects: readonly number[] = nodes,
+): readonly FoundHint[] {
+  // The network's duplicates have the same time of sending.
+  const chosen = new Set(requests.map(({ sentBy }) => sentBy));
+  const messages = run.all.filter((one) => chosen.has((one.request ?? one).sentBy));
+  const events = messages.flatMap((one): readonly (LogEvent & { readonly quoted: number })[] => [
+    { node: one.from, at: one.sentMs, line: one.sentBy, quoted: one.line, happened: { sent: one.message } },
+    { node: one.to, at: one.arrivedMs, line: one.at, quoted: one.line, happened: { message: withRejectedIndex(one) } },
+  ]).filter(({ line }) => line < Infinity).sort((a, b) => a.line - b.line);
+  return findFacts({
+    format: "figure-2",
+    test: null,
+    events: LazyList.of(events),
+    nodes: run.ids,
+    voters: run.ids,
+    isUnit: false,
+    played: new Set(run.ids.filter((id) => !suspects.includes(id))),
+    gap: null,
+    nameOf: String,
+    facts: run.ids.flatMap((id) => run.eventsOf(["crash", "compaction"], id)),
+    lossless: { timeoutMs: firstTimeoutOf(run), tickMs: run.cluster.settings.tickMs },
+  }).map(({ facts, quotes }) => ({ facts, quotes: quotes.map(([at, note]) => [events[at - 1]?.quoted ?? 0, note]) }));
+}
+
+/** Implementations put anything into the index of a rejection. The reducer puts the append's previous index there. */
+function withRejectedIndex({ isPositive, message, request }: Transit): PeerMessage {
+  return message.type === "AppendResponse" && !isPositive && request
+    ? { ...message, index: request.position.index }
+    : message;
+}
+
+/** The first hint of a kind, with the facts that need the whole run. `add` returns null if the run refutes the hint. */
+export function withFacts<Kind extends HintKind>(
+  hints: readonly FoundHint[],
+  kind: Kind,
+  add: (facts: HintFacts<Kind>) => Partial<HintFacts<Kind>> | null = () => ({}),
+): FoundHint | null {
+  const found = hints.find((one): one is FoundHint & FoundHint<HintFacts<Kind>> => one.facts.kind === kind);
+  const added = found && add(found.facts);
+  return added ? { ...found, facts: { ...found.facts, ...added } } : null;
+}
+
 /** One election timeout: the time until the first campaign, unless the nodes campaign as soon as they start. */
 export function firstTimeoutOf({ cluster: { settings }, requests }: ObservedRun): number {
   const ms = requests.at(0)?.sentMs ?? 0;
   return ms > settings.tickMs ? ms : settings.electionMs;
+}
+
+/** The shortest time from a node's start or campaign to its next campaign. */
+export function shortestTimeoutOf({ requests }: ObservedRun): number {
+  const latest = new Map<number, { readonly term: number; readonly at: number }>();
+  let shortest = Infinity;
+  for (const { from, sentMs: at, term, type } of requests) {
+    const previous = latest.get(from) ?? { term: 0, at: 0 };
+    if (type !== "RequestVote" || term <= previous.term) continue;
+    shortest = Math.min(shortest, at - previous.at);
+    latest.set(from, { term, at });
+  }
+  return shortest;
 }

@@ -11,9 +11,9 @@ import {
   isReplication,
   type Transit,
 } from "../../../replay/checks/causes/history.ts";
-import { type FoundHint, type Loss, LOSSES } from "../../../replay/message_log/hints/hint_facts.ts";
+import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
-import { type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
+import { findIn, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";
 
 const MIN_COMMIT_TIMEOUTS = 4;
 
@@ -50,83 +50,52 @@ function commitIn({ message }: Transit): number {
   return "commit" in message ? message.commit : 0;
 }
 
-function commitOf({ allRequests }: Reign): number {
-  return highest(allRequests.map(commitIn));
-}
-
 export function findReplicationStall(reign: Reign, behind: readonly number[]): FoundHint | null {
-  const followers = reign.period.nodes.filter((node) => node !== reign.leader);
+  const { allRequests, leader, period } = reign;
+  const { endMs, nodes, run, startMs } = period;
   // A leader that applies nothing may be waiting for any follower.
-  for (const node of followers.filter((id) => behind.includes(id) || behind.includes(reign.leader))) {
-    const found = findStuckFollower(reign, node);
-    if (found !== null) return found;
-  }
+  const suspects = behind.includes(leader) ? nodes : [leader, ...behind];
+  // The responses that are in flight at the end of the run are not missing.
+  const end = reign.requests.find(({ response }) => response !== null && !hasArrived(response))?.sentBy ?? Infinity;
+  const found = findIn(period, allRequests.filter(({ sentBy }) => sentBy < end), suspects);
+  const stuck = withFacts(found, "snapshot-repeated", ({ node }) => factsOfSnapshots(reign, node)) ??
+    withFacts(found, "appends-rejected", (facts) => factsOfRejections(reign, facts)) ??
+    withFacts(found, "unanswered-requests", ({ node }) => factsOfSilence(reign, node)) ??
+    findRepeatedAppend(reign, suspects.filter((node) => matchOf(reign, node) < reign.lastIndex)) ??
+    withFacts(found, "lagging-follower", ({ node }) => factsOfLag(reign, node));
   // A flood of messages can end the wait before a command has had the time to be proposed and applied.
-  const { endMs, run, startMs } = reign.period;
-  if (endMs - startMs < MIN_COMMIT_TIMEOUTS * run.cluster.settings.electionMs) return null;
-  return findStuckCommit(reign) ?? findMissingEntries(reign) ?? findUnappliedCommit(reign, behind);
+  if (stuck !== null || endMs - startMs < MIN_COMMIT_TIMEOUTS * run.cluster.settings.electionMs) return stuck;
+  return withFacts(found, "commit-stalled", (facts) => factsOfCommit(reign, facts)) ?? findMissingEntries(reign) ??
+    findUnappliedCommit(reign, behind);
 }
 
-function findStuckFollower(reign: Reign, node: number): FoundHint | null {
-  const sent = reign.requests.filter(({ to }) => to === node);
-  const replication = sent.filter(isReplication);
-  const snapshots = replication.filter(({ type }) => type === "InstallSnapshot");
-  const rejected = replication.filter(({ response }) => response?.isPositive === false);
-  const isLagging = matchOf(reign, node) < reign.lastIndex;
-  const isAnswered = ({ response }: Transit): boolean => response !== null;
-  const isStillRejecting = replication.filter(isAnswered).slice(-MIN_REPEATS).every((one) => rejected.includes(one));
-  if (snapshots.length >= MIN_REPEATS) return findRepeatedSnapshot(reign, node, snapshots);
-  if (rejected.length >= MIN_REPEATS && (isLagging || isStillRejecting)) return findRejections(reign, node, rejected);
-  if (replication.length >= MIN_REPEATS && !replication.some(isAnswered)) return findSilence(reign, node, replication);
-  if (!isLagging) return null;
-  const accepted = replication.filter(({ entries, response }) => entries.length > 0 && response?.isPositive);
-  if (accepted.length >= MIN_REPEATS) return findRepeatedAppend(reign, node, accepted);
-  return replication.some(hasPayload) ? null : findLaggingFollower(reign, node);
+/** The appends and snapshots for a follower. */
+function sentTo({ allRequests }: Reign, node: number): readonly Transit[] {
+  return allRequests.filter((one) => one.to === node && isReplication(one));
 }
 
-function answersHeartbeats({ requests }: Reign, node: number): boolean {
-  return requests.some((one) => one.to === node && !hasPayload(one) && one.response !== null);
-}
-
-function hasPayload({ entries, type }: Transit): boolean {
-  return type === "InstallSnapshot" || entries.length > 0;
-}
-
-export function findLaggingFollower(reign: Reign, node: number): FoundHint | null {
-  const { allRequests, leader, period: { run } } = reign;
-  const match = matchOf(reign, node);
-  const lastIndex = Math.max(reign.lastIndex, run.snapshotOf(leader));
-  if (match >= lastIndex) return null;
-  const sent = allRequests.filter((one) => one.to === node && isReplication(one));
-  const latest = sent.findLast(hasPayload);
-  const answered = sent.findLast(({ response }) => hasArrived(response));
-  const hasRejected = answered?.response?.isPositive === false;
+function factsOfLag(reign: Reign, node: number): Partial<HintFacts<"lagging-follower">> | null {
+  const [match, snapshot] = [matchOf(reign, node), reign.period.run.snapshotOf(reign.leader)];
+  if (match >= Math.max(reign.lastIndex, snapshot)) return null;
+  const sent = sentTo(reign, node);
+  const latest = sent.findLast(({ entries, type }) => type === "InstallSnapshot" || entries.length > 0);
   const isAcknowledged = !!latest?.response?.isPositive && hasArrived(latest.response);
   return {
-    facts: {
-      kind: "lagging-follower",
-      leader,
-      node,
-      lastIndex,
-      answersHeartbeats: answersHeartbeats(reign, node),
-      needsSnapshot: run.snapshotOf(leader) > match,
-      latest: latest && { kind: latest.type === "InstallSnapshot" ? "snapshot" : "append", isAcknowledged },
-      hasRejected,
-    },
-    quotes: [
-      [lineOf(answered?.response), `the last response of node ${node} to an append or a snapshot`],
-      [lineOf(reign.requests.findLast(({ to }) => to === node)), "one of the leader's last messages to it"],
-    ],
+    needsSnapshot: snapshot > match,
+    latest: latest && { kind: latest.type === "InstallSnapshot" ? "snapshot" : "append", isAcknowledged },
+    hasRejected: sent.findLast(({ response }) => hasArrived(response))?.response?.isPositive === false,
   };
 }
 
-function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Transit[]): FoundHint {
-  const { allRequests, leader, period: { run }, requests } = reign;
-  const last = snapshots.findLast(({ response }) => response !== null) ?? snapshots[snapshots.length - 1];
+function factsOfSnapshots(reign: Reign, node: number): Partial<HintFacts<"snapshot-repeated">> {
+  const { period: { run }, requests } = reign;
+  const snapshots = sentTo(reign, node).filter((one) => one.type === "InstallSnapshot" && hasArrived(one));
+  const latest = snapshots.slice(-MIN_REPEATS);
+  const last = latest.findLast(({ response }) => response !== null) ?? latest[0];
   const { index, term } = last.position;
   const next = requests.findLast(({ position, response, to, type }) =>
     to === node && type === "Append" && response?.isPositive === false &&
-    snapshots.some((one) => one.position.index === position.index)
+    latest.some((one) => one.position.index === position.index)
   );
   /** By index, the term of the entry that the follower has last sent or accepted. */
   const held = new Map<number, number>();
@@ -135,26 +104,12 @@ function findRepeatedSnapshot(reign: Reign, node: number, snapshots: readonly Tr
     entries.forEach(({ term }, i) => held.set(position.index + i + 1, term));
   }
   return {
-    facts: {
-      kind: "snapshot-repeated",
-      leader,
-      node,
-      count: snapshots.length,
-      isAnswered: last.response !== null,
-      isAckTooLow: isAckTooLow(last),
-      isInstalled: run.cluster.machines.hasSnapshots
-        ? run.reachedBy(node) + 1 >= snapshots[0].position.index
-        : undefined,
-      rejectsNextAppend: next !== undefined,
-      hasWrongPrevTerm: next?.position.index === index && term > 0 && next.position.term !== term,
-      hadConflict: allRequests.some(({ position: snapshot, to, type }) =>
-        type === "InstallSnapshot" && to === node && (held.get(snapshot.index) ?? snapshot.term) !== snapshot.term
-      ),
-    },
-    quotes: [[lineOf(last), "one snapshot"], [lineOf(last.response), "the response"], [
-      lineOf(next),
-      `node ${node} rejects this append`,
-    ]],
+    isAnswered: last.response !== null,
+    isAckTooLow: isAckTooLow(last),
+    isInstalled: run.cluster.machines.hasSnapshots ? run.reachedBy(node) + 1 >= latest[0].position.index : undefined,
+    rejectsNextAppend: next !== undefined,
+    hasWrongPrevTerm: next?.position.index === index && term > 0 && next.position.term !== term,
+    hadConflict: snapshots.some(({ position }) => (held.get(position.index) ?? position.term) !== position.term),
   };
 }
 
@@ -166,97 +121,44 @@ function hasOtherTerm({ response, term }: Transit): boolean {
   return response !== null && response.term !== term;
 }
 
-function findSilence(reign: Reign, node: number, sent: readonly Transit[]): FoundHint {
-  const { allRequests, leader, period } = reign;
-  const { requests, responses, run } = period;
-  const last = sent[sent.length - 1];
+function factsOfSilence(reign: Reign, node: number): Partial<HintFacts<"unanswered-requests">> | null {
+  // A correct follower may queue its responses, or answer only appends with entries.
+  if (reign.requests.some((one) => one.to === node && one.entries.length > 0 && one.response !== null)) return null;
+  const { requests, responses, run } = reign.period;
+  const sent = sentTo(reign, node);
+  const prev = sent.at(-1)?.position.index ?? Infinity;
   const answers = run.requests.filter(isReplication).map(({ response }) => response);
-  const isMatch = allRequests.some(({ response, to }) =>
-    to === node && response !== null && acknowledgedBy(response) >= last.position.index
-  );
   return {
-    facts: {
-      kind: "unanswered-requests",
-      leader,
-      node,
-      count: sent.length,
-      answersHeartbeats: answersHeartbeats(reign, node),
-      isAlive: [...requests, ...responses].some(({ from }) => from === node),
-      hasEverAccepted: answers.some((one) => one?.isPositive),
-      hasEverRejected: answers.some((one) => one?.isPositive === false && one.term === one.request?.term),
-      startsInSnapshot: last.position.index < run.snapshotOf(node),
-      isMatch,
-    },
-    quotes: [[lineOf(sent[0]), "one append"], [lineOf(last), "a later one"]],
+    isAlive: [...requests, ...responses].some(({ from }) => from === node),
+    hasEverAccepted: answers.some((one) => one?.isPositive),
+    hasEverRejected: answers.some((one) => one?.isPositive === false && one.term === one.request?.term),
+    startsInSnapshot: prev < run.snapshotOf(node),
+    isMatch: sent.some(({ response }) => response !== null && acknowledgedBy(response) >= prev),
   };
 }
 
-function findRejections(reign: Reign, node: number, rejected: readonly Transit[]): FoundHint {
+function factsOfRejections(
+  reign: Reign,
+  { node, prev }: HintFacts<"appends-rejected">,
+): Partial<HintFacts<"appends-rejected">> {
   const { allRequests, leader, period: { run } } = reign;
-  const lowest = rejected.reduce((a, b) => b.position.index < a.position.index ? b : a);
-  const { index: prev, term: prevTerm } = lowest.position;
-  const termAt = ({ entries, position }: Transit): number => entries[prev - position.index - 1]?.term ?? 0;
-  const shown = allRequests.find((one) => termAt(one) > 0);
-  const accepted = allRequests.findLast(({ response, sentBy, to }) =>
-    to === node && prev > 0 && acknowledgedBy(response) >= prev && sentBy < lowest.sentBy
+  const rejected = sentTo(reign, node).filter(({ position, response }) =>
+    response?.isPositive === false && position.index === prev
   );
-  const shorter = accepted?.response ? shorterAppendAfter(run, accepted.response, prev) : undefined;
-  const older = accepted?.response ? olderSnapshotAfter(run, accepted.response, prev) : undefined;
-  const hasEvent = (kind: "crash" | "compaction" | "restore"): boolean =>
-    run.eventsOf(kind, node).some(({ at }) => at > (accepted?.response?.sentBy ?? Infinity));
-  const hasHappened: Record<Loss, boolean> = {
-    crash: hasEvent("crash"),
-    compaction: hasEvent("compaction"),
-    snapshot: hasEvent("restore") || older !== undefined,
-    shorterAppend: shorter !== undefined,
-  };
+  const entryTerm = allRequests.map(({ entries, position }) => entries[prev - position.index - 1]?.term).find((term) =>
+    term > 0
+  );
   const snapshot = run.snapshotOf(node);
   return {
-    facts: {
-      kind: "appends-rejected",
-      leader,
-      node,
-      count: rejected.length,
-      prev,
-      hasWrongPrevTerm: shown !== undefined && termAt(shown) !== prevTerm,
-      inSnapshot: snapshot === 0 || prev > snapshot ? null : prev === snapshot ? "atEnd" : "within",
-      needsSnapshot: prev <= run.snapshotOf(leader),
-      sinceAccepted: accepted?.response ? LOSSES.filter((loss) => hasHappened[loss]) : null,
-      hasAnyAccepted: run.requests.some(({ response, type }) => type === "Append" && response?.isPositive),
-      sendsSnapshots: run.requests.some(({ type }) => type === "InstallSnapshot"),
-      goesBack: goesBack(run),
-      hasLedBefore: run.requests.some((one) => one.from === leader && isFromLeader(one) && one.term < reign.term),
-      hasHint: rejected.some(({ response }) => response?.hasHint),
-    },
-    quotes: [
-      [lineOf(lowest), "the append"],
-      [lineOf(lowest.response), `node ${node} rejects it`],
-      [lineOf(accepted?.response), `node ${node} acknowledges that index`],
-      [lineOf(shorter), `node ${node} accepts this append, which ends earlier, after it has sent its acknowledgement`],
-      [
-        lineOf(older),
-        `node ${node} gets this snapshot, which ends earlier, after it has sent its acknowledgement`,
-      ],
-      [shown !== undefined && termAt(shown) !== prevTerm ? lineOf(shown) : 0, "the leader shows the entry's term"],
-    ],
+    hasWrongPrevTerm: entryTerm !== undefined && entryTerm !== (rejected.at(-1)?.position.term ?? entryTerm),
+    inSnapshot: snapshot === 0 || prev > snapshot ? null : prev === snapshot ? "atEnd" : "within",
+    needsSnapshot: prev <= run.snapshotOf(leader),
+    hasAnyAccepted: run.requests.some(({ response, type }) => type === "Append" && response?.isPositive),
+    sendsSnapshots: run.requests.some(({ type }) => type === "InstallSnapshot"),
+    goesBack: goesBack(run),
+    hasLedBefore: run.requests.some((one) => one.from === leader && isFromLeader(one) && one.term < reign.term),
+    hasHint: rejected.some(({ response }) => response?.hasHint),
   };
-}
-
-/** A node may drop entries for a late snapshot without restoring it. */
-function olderSnapshotAfter(run: ObservedRun, { from, sentBy }: Transit, index: number): Transit | undefined {
-  return run.receivedBy(from, { after: sentBy, by: Infinity }).findLast(({ end, type }) =>
-    type === "InstallSnapshot" && end.index < index
-  );
-}
-
-/** The last append that ends before `index`, among those that the node accepts after the acknowledgement. */
-function shorterAppendAfter(run: ObservedRun, { from, sentBy }: Transit, index: number): Transit | undefined {
-  const shorter = run.receivedBy(from).filter(({ end, response, type }) =>
-    type === "Append" && response?.isPositive && response.sentBy > sentBy && end.index < index
-  );
-  // A node that acknowledges more than the append, such as its snapshot, has not cut its log back to that append.
-  return shorter.findLast((one) => acknowledgedBy(one.response) === one.end.index) ??
-    shorter.at(-1);
 }
 
 /** Whether any leader has sent an append that starts before one that was rejected. */
@@ -270,62 +172,56 @@ function goesBack({ requests }: ObservedRun): boolean {
   });
 }
 
-function findRepeatedAppend({ leader }: Reign, node: number, accepted: readonly Transit[]): FoundHint | null {
-  const last = accepted[accepted.length - 1];
-  const { index } = last.end;
-  // The follower is only slow to catch up.
-  if (!isAckTooLow(last) && accepted[0].end.index < index) return null;
-  return {
-    facts: {
-      kind: "append-repeated",
-      leader,
-      node,
-      count: accepted.length,
-      prev: last.position.index,
-      isAckTooLow: accepted.every(isAckTooLow),
-      hasOtherTerm: accepted.every(hasOtherTerm),
-    },
-    quotes: [[lineOf(last), "one such append"], [lineOf(last.response), "the response"]],
-  };
+function findRepeatedAppend({ leader, requests }: Reign, nodes: readonly number[]): FoundHint | null {
+  for (const node of nodes) {
+    const accepted = requests.filter(({ entries, response, to }) =>
+      to === node && entries.length > 0 && response?.isPositive
+    );
+    if (accepted.length < MIN_REPEATS) continue;
+    const last = accepted[accepted.length - 1];
+    // The follower is only slow to catch up.
+    if (!isAckTooLow(last) && accepted[0].end.index < last.end.index) continue;
+    return {
+      facts: {
+        kind: "append-repeated",
+        leader,
+        node,
+        count: accepted.length,
+        prev: last.position.index,
+        isAckTooLow: accepted.every(isAckTooLow),
+        hasOtherTerm: accepted.every(hasOtherTerm),
+      },
+      quotes: [[lineOf(last), "one such append"], [lineOf(last.response), "the response"]],
+    };
+  }
+  return null;
 }
 
 /** The highest index that a majority has acknowledged, up to the settled end of the leader's log. */
-function replicatedOf(reign: Reign, copies: number = reign.period.run.majority): number {
+function replicatedOf(reign: Reign): number {
   const { lastIndex, leader, period: { run } } = reign;
   const matches = run.ids.map((node) => node === leader ? Infinity : matchOf(reign, node)).sort((a, b) => b - a);
-  return Math.min(matches[copies - 1], lastIndex);
+  return Math.min(matches[run.majority - 1], lastIndex);
 }
 
-function findStuckCommit(reign: Reign): FoundHint | null {
+function factsOfCommit(
+  reign: Reign,
+  { commit, replicated }: HintFacts<"commit-stalled">,
+): Partial<HintFacts<"commit-stalled">> | null {
   const { allRequests, leader, period: { run }, requests, term } = reign;
-  const [commit, replicated] = [commitOf(reign), replicatedOf(reign)];
-  // Formats that omit the terms of entries give them as 0.
-  const ownIndexes = allRequests.flatMap(({ entries, position }) =>
-    entries.flatMap((entry, i) => entry.term === term || entry.term === 0 ? [position.index + i + 1] : [])
-  );
-  const ownIndex = ownIndexes.reduce((a, b) => Math.min(a, b), Infinity);
-  const showsCommit = allRequests.some((one) => one.showsCommit);
-  if (!showsCommit || replicated <= commit + 1 || replicated < ownIndex) return null;
+  if (!allRequests.some((one) => one.showsCommit) || replicated <= commit + 1) return null;
   // The leader has committed more than it announces.
   if (run.reachedBy(leader) > commit + 1) return null;
-  const acknowledged = requests.findLast(({ response }) => acknowledgedBy(response) >= replicated);
+  // Formats that omit the terms of entries give them as 0.
+  const ownIndex = allRequests.flatMap(({ entries, position }) =>
+    entries.flatMap((entry, i) => entry.term === term || entry.term === 0 ? [position.index + i + 1] : [])
+  ).reduce((a, b) => Math.min(a, b), Infinity);
   return {
-    facts: {
-      kind: "commit-stalled",
-      leader,
-      replicated,
-      commit,
-      isOnAllNodes: replicatedOf(reign, run.ids.length) === replicated,
-      hasOlderEntry: commit + 1 < ownIndex &&
-        allRequests.some(({ position }) => position.term > 0 && position.term < term),
-      hasCommittedInTerm: commit >= ownIndex,
-      hasEverCommitted: run.ids.some((id) => run.eventsOf("apply", id).length > 0),
-      hasOtherTerm: requests.filter(({ response }) => response?.isPositive).every(hasOtherTerm),
-    },
-    quotes: [
-      [lineOf(acknowledged?.response), "an acknowledgement"],
-      [lineOf(requests.at(-1)), "the commit index is still behind"],
-    ],
+    hasOlderEntry: commit + 1 < ownIndex &&
+      allRequests.some(({ position }) => position.term > 0 && position.term < term),
+    hasCommittedInTerm: commit >= ownIndex,
+    hasEverCommitted: run.ids.some((id) => run.eventsOf("apply", id).length > 0),
+    hasOtherTerm: requests.filter(({ response }) => response?.isPositive).every(hasOtherTerm),
   };
 }
 
@@ -336,10 +232,7 @@ function findMissingEntries(reign: Reign): FoundHint | null {
     highest(requests.map(measure)) > highest(earlier.map(measure));
   if (earlier.length === 0 || grows((one) => one.end.index) || grows(({ command = 0 }) => command)) return null;
   // A leader that limits the size of its appends shows no later entry while it repeats one.
-  const accepted = requests.filter(({ entries, response }) => entries.length > 0 && response?.isPositive);
-  const repeated = accepted.filter(({ to }) => to === accepted[0].to);
-  if (repeated.length >= MIN_REPEATS) return findRepeatedAppend(reign, repeated[0].to, repeated);
-  return {
+  return findRepeatedAppend(reign, period.nodes) ?? {
     facts: { kind: "proposal-not-sent", leader },
     quotes: [[lineOf(requests.at(-1)), "one of its last messages"]],
   };
