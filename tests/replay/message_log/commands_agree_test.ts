@@ -8,7 +8,7 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { LANDING, landingTest, RELEASE, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { filePerNode, type Files, MISTAKES, recordRun, saved, sharedFile, withLostEndings } from "./recorded_runs.ts";
 import {
@@ -190,14 +190,15 @@ async function assertIncidents(cluster: TimedCluster, isShared: boolean, label: 
   assert(Number(leaders) <= Number(elections), `${label}: ${leaders} leaders in ${elections} elections`);
 }
 
-/** A host that steps stale states writes large logs, so all seeds in one test could exceed its timeout. */
+/** A host that steps stale states can flood the network. With seed 76, it writes a log of 380 MB. */
 const SEEDS_PER_TEST = 20;
+const FLOOD_TIMEOUT_MS = 1_800_000;
 
 for (const mistake of [null, "steps a stale state after an await"] as const) {
-  const test = mistake === null ? landingTest : releaseTest;
+  const options = mistake === null ? LANDING : { ...RELEASE, timeout: FLOOD_TIMEOUT_MS };
   const name = `explain reports the injected faults and no others if the example ${mistake ?? "is correct"}`;
   for (const own of Map.groupBy(seeds(times(100, 3)), (seed) => Math.ceil(seed / SEEDS_PER_TEST)).values()) {
-    test(`${name}, from seed ${own[0]}`, async () => {
+    Deno.test(`${name}, from seed ${own[0]}`, options, async () => {
       const hostClass = mistake === null ? undefined : await hostThat(mistake);
       const kinds = new Set<string>();
       for (const seed of own) {
