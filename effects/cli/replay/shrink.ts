@@ -178,8 +178,11 @@ function readCandidates(input: CommandInput, segment: number | undefined): TaskE
   );
 }
 
-/** A cluster that needs more steps to violate the property is first shortened as a scenario. */
-const MAX_LITERAL_STEPS = 500;
+/** Once the attempts on a cluster's literal script add up to this many steps, its run is shortened as a scenario instead. */
+const MAX_LITERAL_STEPS = 2_000_000;
+
+/** Ends the search in a literal script. */
+class TooSlow extends Error {}
 
 /** Shrinks the first script that violates the property. */
 function shrinkFirstViolation(
@@ -194,18 +197,28 @@ function shrinkFirstViolation(
         const lines = objectionTo(script, whole, reducer)?.lines;
         if (lines === undefined) continue;
         const property = firstViolatedOf({ ...script, lines }, whole, reducer);
-        const first = new Tries({ tries: limit, tried });
-        const short = timeline === undefined || lines.length <= MAX_LITERAL_STEPS
-          ? null
-          : shortenRun(() => eventsOfTimeline(timeline), property, reducer, first);
-        const { count } = first;
-        const options = {
-          step: reducer,
-          tries: limit - count,
-          tried: (n: number, length: number) => tried(count + n, length),
+        const shrinkAfter = (given: Script, count: number, maxSteps: number = Infinity): Shrunken | null => {
+          let steps = 0;
+          const found = shrink(given, property, {
+            step: reducer,
+            tries: limit - count,
+            tried: (n, length) => {
+              tried(count + n, length);
+              if ((steps += length) > maxSteps) throw new TooSlow();
+            },
+          });
+          return found && { ...found, tries: count + found.tries };
         };
-        const found = (short && shrink(short, property, options)) ?? shrink(script, property, options);
-        if (found !== null) return { ...found, tries: count + found.tries };
+        let found: Shrunken | null;
+        try {
+          found = shrinkAfter(script, 0, timeline && MAX_LITERAL_STEPS);
+        } catch (error) {
+          if (!(error instanceof TooSlow) || timeline === undefined) throw error;
+          const first = new Tries({ tries: limit, tried });
+          const short = shortenRun(() => eventsOfTimeline(timeline), property, reducer, first);
+          found = (short && shrinkAfter(short, first.count)) ?? shrinkAfter(script, first.count);
+        }
+        if (found !== null) return found;
       }
       throw new NotFound("Nothing in these recordings violates the property.");
     }));
