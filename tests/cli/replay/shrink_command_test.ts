@@ -1,7 +1,7 @@
 /** What `shrink` writes and says for each kind of input. */
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
 import { type Files, saved, sharedFile } from "../../replay/message_log/recorded_runs.ts";
-import { TimedCluster } from "../../replay/message_log/timed_runs.ts";
+import { storm, TimedCluster } from "../../replay/message_log/timed_runs.ts";
 import { shrunk } from "../../replay/shrink/shrunk_logs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
@@ -96,6 +96,15 @@ releaseTest("a function of each step may report a violation with another value t
   const { code, err, out } = await shrinkWith(sharedFile((await lostDisk()).shared), source);
   assertEquals(code, 0, err);
   assertStringIncludes(out, "Error: elected");
+});
+
+releaseTest("shrink --check shortens a run whose literal script cannot be reduced", async () => {
+  const { shared } = await storm(3, { correctLines: 1_500, rounds: 1 });
+  const source =
+    'export default ({ after }) => after.role === "leader" && after.term >= 3 && after.commit > 3 ? "late" : null;';
+  const { code, err, out } = await shrinkWith(sharedFile(shared), source);
+  assertEquals(code, 0, err);
+  assertLess(Number(/^(\d+) inputs/m.exec(out)?.[1]), 200, out);
 });
 
 landingTest("a property that cannot check anything is a usage error", async () => {
