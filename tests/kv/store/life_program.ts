@@ -357,7 +357,13 @@ class Life {
   #openOutside(readOnly: boolean, keepsReading: boolean): void {
     const name = fs.readdirSync(folder).find((name) => /^pairs-\d+\.db$/.test(name));
     this.steps.push(readOnly ? "(read-only)" : "(writable)");
-    this.#outside = new DatabaseSync(`${folder}/${name}`, { readOnly });
+    try {
+      this.#outside = new DatabaseSync(`${folder}/${name}`, { readOnly });
+    } catch (error) {
+      // After a restore, the store may have deleted the replaced database since it was listed.
+      if (name === undefined || fs.existsSync(`${folder}/${name}`)) throw error;
+      return this.#openOutside(readOnly, keepsReading);
+    }
     this.#execOutside(`${keepsReading ? "BEGIN; " : ""}SELECT count(*) FROM facts`);
   }
 
