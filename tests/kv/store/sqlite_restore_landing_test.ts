@@ -87,3 +87,12 @@ test("a truncated snapshot fails the store and leaves the old state on disk", ()
     assertEquals([again.durability.index, await contentsOf(kvStateMachine(again))], [1, [[["b", "old"]], [], []]]);
     await again.close();
   }));
+
+Deno.test("a user's file with the name of a partial restore survives a start without the record", () =>
+  inFolder(async (folder) => {
+    await (await openSqlite(folder)).close();
+    Deno.removeSync(`${folder}/pairs-0.db-current`);
+    Deno.writeTextFileSync(`${folder}/pairs-2.db.part`, "Do not delete.");
+    await (await openSqlite(folder)).close();
+    assertEquals(Deno.readTextFileSync(`${folder}/pairs-2.db.part`), "Do not delete.");
+  }));

@@ -101,14 +101,16 @@ export class StrayFiles {
     // A blank file with a nearby number is exactly what the product itself leaves after a crash.
     const isBlank = ["copy", "empty"].includes(kind) && bytes.every((byte) => byte === 0);
     if (isBlank && NUMBERED.test(basename(path)) && !path.includes("202701")) return;
+    // So is a blank or partial restore under the name of one.
+    const isPartial = isBlank || (kind === "copy" && source.endsWith(".db.part"));
+    if (isPartial && /^pairs-\d\d?\.db\.part$/.test(basename(path))) return this.count("equal to a partial restore");
     if (kind === "vacuum" || kind === "client") {
       if (fs.readdirSync(dirname(path)).some((name) => name.startsWith(`${basename(path)}-`))) return;
-      using database = kind === "vacuum" ? new DatabaseSync(source, { readOnly: true }) : new DatabaseSync(path);
-      database.exec(
-        kind === "vacuum"
-          ? `VACUUM INTO '${path}'`
-          : this.pick(["PRAGMA journal_mode = WAL", "CREATE TABLE notes (a)"]),
-      );
+      if (kind === "vacuum") vacuumInto(source, path);
+      else {
+        using database = new DatabaseSync(path);
+        database.exec(this.pick(["PRAGMA journal_mode = WAL", "CREATE TABLE notes (a)"]));
+      }
     } else {
       fs.writeFileSync(path, kind === "text" ? "Do not delete.\n".repeat(this.pick([1, 200])) : bytes);
     }
@@ -124,4 +126,15 @@ export class StrayFiles {
     this.#contents.set(path, fs.readFileSync(path));
     this.count(kind);
   }
+}
+
+/** Runs in a process of its own, because Deno allows `VACUUM INTO` only with unrestricted access to files. */
+function vacuumInto(source: string, path: string): void {
+  const program = `import { DatabaseSync } from "node:sqlite";
+    using database = new DatabaseSync(Deno.args[0], { readOnly: true });
+    database.prepare("VACUUM INTO ?").run(Deno.args[1]);`;
+  const { stderr, success } = new Deno.Command(Deno.execPath(), {
+    args: ["eval", "--no-config", program, source, path],
+  }).outputSync();
+  assert(success, new TextDecoder().decode(stderr));
 }

@@ -33,6 +33,9 @@ const RECORD = "pairs-0.db-current";
 const RECORD_BYTES = 512;
 const MAX_RECORDED_NUMBERS = 30;
 
+/** The page size in bytes. Larger pages would overflow less often, but make random writes costlier. */
+export const PAGE_BYTES = 8192;
+
 export const LOCK = "lock";
 
 /** The numbers of the databases that belong to a store. */
@@ -101,8 +104,7 @@ export class DatabaseFiles {
   abandonNext(): void {
     const { next } = this.#own;
     const part = partPath(this.#folder, next);
-    // A copy of a database that has been opened is in WAL mode, and a partial one never is.
-    if (next > 0 && !isMissing(part) && !headerOf(part)?.isInWalMode) {
+    if (next > 0 && isPartialRestore(part)) {
       for (const path of [databasePath(this.#folder, next) + DISCARDED, part]) remove(path);
     }
     this.#own = { ...this.#own, next: 0 };
@@ -226,6 +228,16 @@ export function removeStore(folder: string, own: OwnNumbers): void {
 
 function partPath(folder: string, number: number): string {
   return `${databasePath(folder, number)}.part`;
+}
+
+/** The name alone proves nothing, because it is guessed if the record is missing. */
+function isPartialRestore(path: string): boolean {
+  if (isMissing(path)) return false;
+  const header = headerOf(path);
+  // A crash may precede the first write.
+  if (header === null) return !withFile(path, (read) => read(0, 1))?.getUint8(0);
+  // A copy of a database that has been opened is in WAL mode, and a partial one never is.
+  return header.pageBytes === PAGE_BYTES && !header.isInWalMode;
 }
 
 function isTaken(folder: string, number: number): boolean {

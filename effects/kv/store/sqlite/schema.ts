@@ -10,7 +10,7 @@ import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
 import { blob } from "./blob.ts";
-import { createFile } from "./database_files.ts";
+import { createFile, PAGE_BYTES } from "./database_files.ts";
 import { PairReader } from "./pair_reader.ts";
 import { corruptTable, RECORDS, rowChecksum, tableName } from "./row_checksum.ts";
 
@@ -30,8 +30,7 @@ export const UNCOMPRESSED_VERSION = "3.0";
 /** How long a connection waits for another connection's lock. */
 export const BUSY_TIMEOUT_MS = 5000;
 
-/** The page size in bytes. Larger pages would overflow less often, but make random writes costlier. */
-export const PAGE_BYTES = 8192;
+export { PAGE_BYTES };
 
 // REAL makes a corrupt checksum read as a wrong number, where a large INTEGER would throw. The column precedes the
 // value, so that reading it does not touch the value's overflow pages.
