@@ -87,12 +87,13 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readFileLines(path: string, options: TextLinesOptions): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ ...options, fatal: false });
-  const head = await readFirstBytes(path);
+  const isPipe = await stat(path).then((info) => !info.isFile(), () => false);
+  const head = isPipe ? null : await readFirstBytes(path);
   try {
     for await (const chunk of readChunks(path, head)) yield text.push(chunk);
   } catch (error) {
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
-    if (!isGzip(head)) throw new BadInput(`${path}: ${describeFileError(error)}.`);
+    if (head === null || !isGzip(head)) throw new BadInput(`${path}: ${describeFileError(error)}.`);
   }
   yield text.end();
 }

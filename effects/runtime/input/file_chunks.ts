@@ -25,16 +25,16 @@ export async function readFirstBytes(path: string, length: number = HEAD_BYTES):
 }
 
 /**
- * Yields the decompressed contents of the file whose `head` {@linkcode readFirstBytes} has returned by default. The file is
- * closed when the generator ends, even if the caller stops early.
+ * Yields the decompressed contents of the file whose `head` {@linkcode readFirstBytes} has returned by default. Pass null for
+ * a pipe, whose start can be read only once. The file is closed when the generator ends, even if the caller stops early.
  */
 export async function* readChunks(
   path: string,
-  head: Uint8Array,
+  head: Uint8Array | null,
   count: ReadCount = { bytes: 0 },
 ): AsyncGenerator<Uint8Array> {
-  const compressed = isGzip(head);
-  if (!compressed && head.length < HEAD_BYTES) {
+  const compressed = head !== null && isGzip(head);
+  if (head !== null && !compressed && head.length < HEAD_BYTES) {
     count.bytes += head.length;
     return yield head;
   }

@@ -6,6 +6,7 @@ import { readLogLines } from "../../../effects/replay/open/log_files.ts";
 import { readLines } from "../../../effects/runtime/input/reader.ts";
 import { TextLines } from "../../../effects/runtime/input/text_lines.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("lines end in LF, CRLF or CR, wherever the chunks end", () => {
@@ -64,3 +65,13 @@ for (const read of [readLines, readLogLines]) {
     });
   }
 }
+
+landingTest("readLogLines reads all of a pipe", async () => {
+  const path = `${tempDirectory()}/pipe`;
+  await new Deno.Command("mkfifo", { args: [path] }).output();
+  // The writer keeps the pipe open, as a shell's pipeline does, and pauses after its first line.
+  const script = 'exec 3>"$0" 4<"$0"; echo first >&3; sleep 0.2; echo second >&3';
+  const writer = new Deno.Command("sh", { args: ["-c", script, path] }).output();
+  const [batches] = await Promise.all([Array.fromAsync(readLogLines(path)), writer]);
+  assertEquals(batches.flat(), ["first", "second"]);
+});
