@@ -12,9 +12,16 @@ import { ForeignReader } from "./foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
 import { SUPPORTED_FORMATS } from "./formats.ts";
 import { statementOf } from "./statements.ts";
+import { entryOf } from "../common/entry_of.ts";
 import { isTraceLine, TestReader } from "./test_output.ts";
 import { isUnreadable, type LogEvent, NodeNames } from "./log_event.ts";
-import { isRecordedLine, RECORDED_HEADER_START, RECORDED_STEP, recordedHeaderStart } from "./native/log_line.ts";
+import {
+  isRecordedLine,
+  PROGRAM_STEP,
+  RECORDED_HEADER_START,
+  RECORDED_STEP,
+  recordedHeaderStart,
+} from "./native/log_line.ts";
 import { isRecordedStep, LogReader } from "./native/log_reader.ts";
 import type { SavedLine } from "./saved/saved_line.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
@@ -142,7 +149,8 @@ export function* chooseReader(log: SavedLog, isStrict: boolean): Passes<ReaderCh
   const isRecorded = seen.has("recordedHeader");
   const isCollected = seen.has("collected");
   if (seen.has("recordedStep") || (isRecorded && (isCollected || log.isRotated))) {
-    const { hasOnlyUnrelatedText, isProgramOutput } = yield* surveyRecordedLines(log);
+    const { hasOnlyUnrelatedText, hasStableSources, isProgramOutput } = yield* surveyRecordedLines(log);
+    if (!hasStableSources) return foreignChoice(log, facts, isRecorded);
     if (hasOnlyUnrelatedText && isProgramOutput) return { kind: "native", isRecorded: true, skipsText: true };
     if (isRecorded && (isCollected || !seen.has("diskField"))) return foreignChoice(log, facts, true);
   }
@@ -159,16 +167,26 @@ interface RecordedLines {
   readonly hasOnlyUnrelatedText: boolean;
   /** Whether `recordLog` wrote the others. Without a header, they may also be handwritten in the same form. */
   readonly isProgramOutput: boolean;
+  /** Whether the prefixes or records can name processes. They cannot if they contain a counter, for example. */
+  readonly hasStableSources: boolean;
 }
+
+/** Each process of a node begins with a header, and a collector rarely loses more of them than this. */
+const MAX_SOURCES_WITHOUT_HEADER = 2;
 
 function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   const [native, foreign] = [new LogReader(log.name, { skipsText: true }), new ForeignReader()];
   const seen = { header: false, ownInput: log.isRotated, needsHeader: log.isRotated, shorthand: false };
   let firstOutcome: string | undefined;
+  const headerSources = new Set<string | null>();
+  const sourcesByNode = new Map<string, Set<string | null>>();
   const isSafe = ({ source, text }: SavedLine): boolean => {
     if (isRecordedLine(text)) {
       seen.header ||= text.endsWith('"logged"}');
-      seen.ownInput ||= RECORDED_INPUT.test(text);
+      seen.ownInput ||= RECORDED_INPUT.test(text) && (source !== null || PROGRAM_STEP.test(text));
+      if (text.endsWith('"logged"}')) headerSources.add(source);
+      const node = headerSources.has(source) ? undefined : RECORDED_STEP.exec(text)?.[1];
+      if (node !== undefined) entryOf(sourcesByNode, node, () => new Set()).add(source);
       firstOutcome ??= OUTCOME.test(text) ? text : undefined;
       // The log of a single node needs no header if it begins with that node's start.
       seen.needsHeader ||= source !== null || PEER_MESSAGE.test(text) || (text === firstOutcome && isMidRun(text));
@@ -183,6 +201,7 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   yield* log.read((line) => hasOnlyUnrelatedText &&= isSafe(line));
   return {
     hasOnlyUnrelatedText,
+    hasStableSources: [...sourcesByNode.values()].every(({ size }) => size <= MAX_SOURCES_WITHOUT_HEADER),
     isProgramOutput: seen.header || (seen.ownInput && seen.needsHeader && !seen.shorthand),
   };
 }

@@ -156,7 +156,7 @@ function* passesOver(
   return yield* checkLogs(chosen, hooksFor, options);
 }
 
-/** Checks logs without the caller's hooks. Returns null if one of them has no readable messages. */
+/** Checks logs without the caller's hooks. Returns null if one of them cannot be read. */
 function* violationsIn(found: FoundLogs, options: ReadLogOptions): Passes<LogReport["violations"] | null> {
   let events = 0;
   const onProgress = (): void => options.onProgress?.(0);
@@ -165,7 +165,7 @@ function* violationsIn(found: FoundLogs, options: ReadLogOptions): Passes<LogRep
     const replayed = yield* checkLogs(found, () => ({ defersCauses: true, onEvent }), { ...options, onProgress });
     return replayed.map(requireMessages).flatMap(({ report }) => report.violations);
   } catch (error) {
-    if (error instanceof NoMessages || error instanceof RecordingError) return null;
+    if (error instanceof BadInput || error instanceof RecordingError) return null;
     throw error;
   }
 }

@@ -2,7 +2,7 @@
 //
 // Nothing in `run.1.log` and `run.log` proves that they are one run: two unit tests can print the same lines as one node
 // that votes twice. So if a file breaks a rule only when it is joined with older or newer files, all are checked apart.
-// The check is then incomplete, and names the rule.
+// The check is then incomplete, and names the rule. They are also checked apart if joining them would hide a violation.
 import { groupBy } from "../../runtime/group_by.ts";
 import type { LogViolation } from "./report.ts";
 import { rotationsIn } from "./saved/file_names.ts";
@@ -15,11 +15,13 @@ type Trial = (logs: readonly SavedLog[]) => Passes<readonly LogViolation[] | nul
 /** `names` are those of all given files. */
 export function* withSeparateRuns(found: FoundLogs, names: readonly string[], violationsIn: Trial): Passes<FoundLogs> {
   const { assumed, doubts, logs } = found;
-  const joined = assumed.size === 0 ? [] : (yield* violationsIn(logs)) ?? [];
-  if (joined.length === 0) return found;
+  if (assumed.size === 0) return found;
   const apart = logs.flatMap((log) => assumed.has(log) ? log.split() : [log]).sort((a, b) => a.index - b.index);
   const certain = yield* violationsIn(apart);
   if (certain === null) return found;
+  const separate = { ...found, logs: apart, assumed: new Set<SavedLog>() };
+  const joined = yield* violationsIn(logs);
+  if (joined === null || (joined.length === 0 && certain.length > 0)) return separate;
   let doubtful = inOtherFiles(joined, certain);
   // The files that a cluster's nodes wrote at the same time are one run in either case.
   const ages = new Map(rotationsIn(names).flat().map(({ date, file, number }) => [file, `${number} ${date}`]));
@@ -29,7 +31,7 @@ export function* withSeparateRuns(found: FoundLogs, names: readonly string[], vi
   if (doubtful.length === 0) return found;
   const added = [...groupBy(doubtful, ({ file }) => names.indexOf(file))]
     .map(([index, [first]]) => [index, describeDoubt(first)] as const);
-  return { ...found, logs: apart, assumed: new Set(), doubts: new Map([...doubts, ...added]) };
+  return { ...separate, doubts: new Map([...doubts, ...added]) };
 }
 
 function inOtherFiles(violations: readonly LogViolation[], known: readonly LogViolation[]): readonly LogViolation[] {

@@ -8,6 +8,7 @@ import { stat } from "node:fs/promises";
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { codeOf, describeFileError } from "../../runtime/input/file_error.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
@@ -113,7 +114,12 @@ const RUN_NEEDS_ETCD =
   "--run <name> applies only to etcd-io/raft conformance recordings and logs of tests, not to recordings of nodes.";
 
 async function contentsOf(folder: string): Promise<Contents> {
-  const recordings = await recordingsIn(folder);
+  const recordings = await recordingsIn(folder).catch((error) => {
+    if (codeOf(error) !== "EACCES") throw error;
+    throw new BadInput(
+      `${error.path ?? folder}: ${describeFileError(error)}. Check its permissions, or pass the files.`,
+    );
+  });
   if (recordings.some(({ format }) => format !== "log")) {
     return { found: recordings, skipped: await logsBesideRecordings(folder, recordings.flatMap(({ files }) => files)) };
   }

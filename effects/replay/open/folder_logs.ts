@@ -42,6 +42,7 @@ const NO_NAMES: LogNames = { files: [], links: [] };
 const NOT_OPENED: Opening = {
   kind: "text",
   isRecorded: false,
+  isProgramOutput: false,
   isFirstStart: false,
   beginsWithinLine: false,
   nodes: [],
@@ -66,7 +67,10 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const isCurrentRun = (one: Candidate): boolean =>
     native.has(one.name) ||
     (native.size === 0 && isCurrent(one) && one.name.endsWith(".jsonl") && one.opening.kind === "steps");
-  const logs = rotations.filter((rotation) => rotation.some(hasMessages) || rotation.some(isCurrentRun));
+  const logs = rotations.filter((rotation) => rotation.some(hasMessages) || rotation.some(isCurrentRun))
+    .map((rotation) =>
+      rotation.filter((one) => native.size === 0 || isCurrentRun(one) || !isHandwritten(one, rotation))
+    );
   const hasRun = native.size > 0 || logs.some((rotation) => rotation.length > 1 && rotation.some(isCurrentRun));
   const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
   const files = [...chosen].filter(({ obstacle }) => obstacle === null).map(({ name }) => name);
@@ -123,6 +127,11 @@ const MAX_OPENING_CHARS = 2 ** 26;
 
 function isNative({ opening: { kind } }: Candidate): boolean {
   return kind === "header" || kind === "steps";
+}
+
+/** Whether a file without a header is a log of its own, because `recordLog` has written none of the files like it. */
+function isHandwritten(one: Candidate, rotation: Rotation): boolean {
+  return hasMessages(one) && one.opening.kind !== "header" && !rotation.some(({ opening }) => opening.isProgramOutput);
 }
 
 function hasMessages(one: Candidate): boolean {
@@ -188,7 +197,7 @@ function skippedIn(rotations: readonly Rotation[], read: ReadonlySet<string>): r
         const reason = kind === "empty" ? "it is empty" : "it has no Raft messages";
         return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead) };
       }
-      if (!rotation.some(isRead) || !isNative(one)) {
+      if (!rotation.some(isRead) || !isNative(one) || isHandwritten(one, rotation)) {
         return { file, reason: OTHER_LOG, mayHoldMessages: true };
       }
       const advice = isCreatedAgain ? "" : ". If they only restarted, concatenate each node's files, the oldest first";

@@ -159,3 +159,104 @@ Deno.test("the rotated logs of several nodes fail if their files of one age brea
   });
   assertEquals(reports.map(({ violations }) => violations.map(({ rule }) => rule)), [["two-leaders"]]);
 });
+
+/** The broken rules in each report. */
+async function rulesIn(files: Readonly<Record<string, readonly string[]>>) {
+  return (await reportsOn(files)).map(({ violations }) => violations.map(({ rule }) => rule));
+}
+
+const recordedRun = () => [...new Processes().lead(1, "a").files.values()].map((text) => text.trim().split("\n"));
+
+/** These RPCs are also valid in a native log. */
+const campaign = (term: number, voteGranted: boolean) =>
+  [1, 2].flatMap((voter) =>
+    linesOf(
+      { type: "RequestVote", from: 3, to: voter, term, candidateId: 3, lastLogIndex: 0, lastLogTerm: 0 },
+      { type: "RequestVoteResponse", from: voter, to: 3, term, voteGranted },
+    )
+  );
+const append = (from: number, to: number, term = 1) => (
+  { type: "Append", from, to, term, prev: { index: 0, term: 0 }, entries: [], commit: 0 }
+);
+
+Deno.test("an older log of another Raft does not excuse a violation that a file proves by itself", async () => {
+  const files = { "run.1.log": campaign(1, true), "run.log": [...campaign(1, false), ...linesOf(append(3, 1))] };
+  assertEquals(await rulesIn(files), [[], ["leader-without-majority"]]);
+});
+
+Deno.test("the numbers of separate logs need not be consecutive", async () => {
+  assertEquals(await rulesIn({ "seed.7": campaign(1, false), "seed.3": campaign(1, false) }), [[], []]);
+});
+
+Deno.test("a numbered log that begins with a test of its own gets its own report", async () => {
+  const files = { "run.1.log": ["raftfold: test a", ...voteFor(1)], "run.log": ["raftfold: test b", ...ELECTION] };
+  assertEquals(await rulesIn(files), [[], []]);
+});
+
+Deno.test("a log of another Raft does not continue a native log", async () => {
+  for (const native of [recordedRun().flat(), linesOf({ nodes: [1, 2, 3] }, append(1, 2))]) {
+    for (const other of [linesOf(append(3, 2)), heartbeat("3>2", 1)]) {
+      assertEquals(await rulesIn({ "run.1.log": native, "run.log": other }), [[], []]);
+    }
+  }
+});
+
+/** A handwritten log without a header, whose lines have the form of `recordLog`. */
+const follower = (node: number, leader: number) =>
+  linesOf({ node, message: { type: "Tick", random: 0.5 } }, { node, message: append(leader, node) });
+
+Deno.test("handwritten logs without headers are not the remains of one recorded run", async () => {
+  assertEquals(await rulesIn({ "a.jsonl": follower(2, 1), "b.jsonl": follower(1, 3) }), [[], []]);
+  assertEquals(await rulesIn({ "a.jsonl": recordedRun()[0], "b.jsonl": follower(2, 3) }), [[], []]);
+  for (const header of [[], linesOf({ nodes: [1, 2, 3] })]) {
+    assertEquals(await rulesIn({ "a.1.jsonl": [...header, ...follower(2, 1)], "a.jsonl": follower(2, 3) }), [[], []]);
+  }
+});
+
+landingTest("a handwritten log without a header stays out of a directory's run", async () => {
+  const handwritten = linesOf({ nodes: [1, 2, 3] }, append(1, 2));
+  for (const [name, lines] of [["n1.jsonl", recordedRun()[0]], ["case.1.jsonl", handwritten]] as const) {
+    const folder = writeFiles(tempDirectory(), [[name, lines], ["case.jsonl", follower(2, 3)]]);
+    assertEquals((await replayJson(folder)).recordings, (await replayJson(`${folder}/${name}`)).recordings);
+  }
+});
+
+Deno.test("a prefix that changes during a recorded log does not hide its messages", () => {
+  const lines = [...recordedRun()[1], ...follower(2, 3)];
+  for (const linesPerRound of [1, 3]) {
+    const { violations } = right(checkLog(lines.map((line, i) => `round ${Math.floor(i / linesPerRound)}: ${line}`)));
+    assertEquals(violations.map(({ rule }) => rule), ["two-leaders"]);
+  }
+});
+
+Deno.test("a message may have fields that are named like those of a collector's record", () => {
+  for (const fields of [{ log: "raft", stream: "stdout" }, { log: "raft", Action: "receive" }]) {
+    const lines = linesOf(...campaign(1, true).map((line) => ({ ...JSON.parse(line), ...fields })));
+    assertEquals(right(checkLog(lines)).messages, 4);
+  }
+});
+
+landingTest("a configuration with the field disk is not a log", async () => {
+  const folder = writeFiles(tempDirectory(), [["run.log", ELECTION], ["config.json", ["{", '"disk": "logged"', "}"]]]);
+  assertEquals((await run("replay", folder)).code, 0);
+});
+
+Deno.test("a log may begin with an array that does not hold its lines", () => {
+  const messages = campaign(1, true).map((line) => JSON.parse(line));
+  const all = [
+    ...messages,
+    ...messages.map((one) => ({ ...one, ...one.from === 3 ? { from: 4, candidateId: 4 } : { to: 4 } })),
+  ];
+  const firstLineIn = (values: readonly object[]) => right(checkLog(linesOf(...values))).violations[0].line;
+  assertEquals(firstLineIn(all.map((one) => ["2026-01-01 10:00:00,000", "received", one])), firstLineIn(all));
+  assertEquals(firstLineIn([["/usr/local/bin/python3", "raft.py"], ...all]), firstLineIn(all) + 1);
+});
+
+landingTest("a subdirectory that cannot be listed is an error of the input, and no crash", async () => {
+  const folder = restartedRun();
+  const locked = `${folder}/lost+found`;
+  Deno.mkdirSync(locked, { mode: 0 });
+  const canList = await Array.fromAsync(Deno.readDir(locked)).then(() => true, () => false); // root can
+  const { code } = await run("replay", folder).finally(() => Deno.chmodSync(locked, 0o700));
+  assertEquals(code, canList ? 0 : 2);
+});

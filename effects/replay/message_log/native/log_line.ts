@@ -178,6 +178,9 @@ export const RECORDED_HEADER_START = '{"version":"';
 export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
 export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;
 
+/** What a handwritten step rarely has: a host's report, a tick with a real random number, or a date. */
+export const PROGRAM_STEP: RegExp = /"type":"(?:Persisted|Applied)"|"random":\d\.\d{6}|^\{"node":\d+,"at":\d{12}/;
+
 const RECORDED_LINE = new RegExp(`^(?:${RECORDED_STEP.source}|(?:\\{.*?)?${RECORDED_HEADER.source})`);
 
 /** Whether `recordLog` wrote the line. A header may follow half a line of a killed process. */

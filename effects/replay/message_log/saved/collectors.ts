@@ -96,6 +96,7 @@ function isDockerPart(text: string): boolean {
 type JsonRecord = Readonly<Record<string, unknown>>;
 
 const MAY_BE_RECORD = /^\{"(?:Time|Action)":|"log": ?"|"MESSAGE" ?:/;
+const GO_TEST_START = /^\{"(?:Time|Action)":/;
 const DOCKER_FIELD = /^(?:log|stream|time|attrs)$/;
 const JOURNAL_FIELD = /^(?:[A-Z_][A-Z\d_]*|time)$/;
 
@@ -111,7 +112,9 @@ export class RecordReader {
   read(line: string): Collected | null {
     if (!line.startsWith("{") || !MAY_BE_RECORD.test(line)) return null;
     const record = O.toNullable(O.tryCatch((): unknown => JSON.parse(line)));
-    return isObject(record) ? this.#readDocker(record) ?? readJournal(record) ?? readGoTest(record) : null;
+    // An object with a term is a message, whatever its other fields are called.
+    if (!isObject(record) || "term" in record || "Term" in record) return null;
+    return this.#readDocker(record) ?? readJournal(record) ?? (GO_TEST_START.test(line) ? readGoTest(record) : null);
   }
 
   #readDocker({ log, stream = "", time, ...others }: JsonRecord): Collected | null {

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { isUnreadable } from "../log_event.ts";
-import { isHeaderLine, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
+import { isHeaderLine, PROGRAM_STEP, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
 import { isRecordedStep } from "../native/log_reader.ts";
 import { isEndOfObject } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";
@@ -17,8 +17,10 @@ export interface Opening {
    * - `damaged`: only lines that look like messages.
    */
   readonly kind: "header" | "steps" | "foreign" | "damaged" | "text" | "empty";
-  /** Whether `recordLog` wrote it. */
+  /** Whether its lines have the form of `recordLog`. */
   readonly isRecorded: boolean;
+  /** Whether they also show that a program wrote them. Steps without a header may be handwritten in that form. */
+  readonly isProgramOutput: boolean;
   /** Whether a header of `recordLog` comes first, and its nodes have stored nothing yet. */
   readonly isFirstStart: boolean;
   /** Whether its first line is the end of a line that began in an earlier file. */
@@ -34,19 +36,23 @@ export interface Opening {
 /** The number of steps that show whose file it is. */
 const OPENING_STEPS = 200;
 
-/** The header of `recordLog` in any layout, and its lines in the strings of an unknown logger. */
-const RECORDED_TRACE = /^\s*"disk": ?"logged"|\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
+/** Two fields of the header of `recordLog`, if it is spread over several lines. */
+const [NODES_FIELD, DISK_FIELD] = [/"nodes": ?\[/, /^\s*"disk": ?"logged"/];
+
+/** That header on one line, also in a string of an unknown logger. */
+const RECORDED_TRACE = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
 
 export function* openingOf(log: SavedLog): Passes<Opening> {
   const reader = new OpeningReader();
   yield* log.read((line) => reader.take(line));
-  const { at, beginsWithinLine, clock, isFirstStart, isRecorded, kind, nodes } = reader;
-  return { kind, isRecorded, isFirstStart, beginsWithinLine, nodes: [...nodes], at, clock };
+  const { at, beginsWithinLine, clock, isFirstStart, isProgramOutput, isRecorded, kind, nodes } = reader;
+  return { kind, isRecorded, isProgramOutput, isFirstStart, beginsWithinLine, nodes: [...nodes], at, clock };
 }
 
 class OpeningReader {
   kind: Opening["kind"] = "empty";
   isRecorded = false;
+  isProgramOutput = false;
   isFirstStart = false;
   at: number | null = null;
   clock: string | null = null;
@@ -55,6 +61,7 @@ class OpeningReader {
   beginsWithinLine = false;
   /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
   #listsNodes = false;
+  #hasNodesField = false;
   #steps = 0;
 
   /** Returns whether it needs more lines. */
@@ -74,6 +81,7 @@ class OpeningReader {
 
   #takeStep({ at, source, text }: SavedLine): boolean {
     const [, node, time] = RECORDED_STEP.exec(text) ?? [];
+    this.isProgramOutput ||= source !== null || text.endsWith('"logged"}') || PROGRAM_STEP.test(text);
     if (node !== undefined) this.nodes.add(Number(node));
     // A header has only its collector's time, and that clock may differ from the host's.
     if (node !== undefined && this.at === null) {
@@ -84,7 +92,9 @@ class OpeningReader {
 
   #takeOther(line: SavedLine): boolean {
     const events = this.#foreign.take(line.text, line);
-    if ((events.length > 0 && this.#foreign.messages > 0) || RECORDED_TRACE.test(line.text)) {
+    this.#hasNodesField ||= NODES_FIELD.test(line.text);
+    const isHeader = RECORDED_TRACE.test(line.text) || (this.#hasNodesField && DISK_FIELD.test(line.text));
+    if ((events.length > 0 && this.#foreign.messages > 0) || isHeader) {
       [this.kind, this.at] = [this.#listsNodes ? "header" : "foreign", events.at(0)?.at ?? null];
       return false;
     }

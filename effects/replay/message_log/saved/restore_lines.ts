@@ -36,6 +36,9 @@ const ARRAY_OF_STRINGS = /^\s*\[\s*(?:$|"(?:[^"\\]|\\.){20})/;
 /** After such a line, an array is a part of a larger value. */
 const UNFINISHED = /[:=,{[(]\s*$/;
 
+/** A longer array is not parsed to learn whether it holds lines. */
+const MAX_LIST_CHARS = 2 ** 16;
+
 const SUPPRESSION = /\bSuppressed \d+ messages\b/;
 
 /** Comments, and what the native reader takes for the text between two objects. */
@@ -122,7 +125,7 @@ export class LineRestorer {
 
   #takeElements(line: SavedLine): void {
     const { text } = line;
-    if (this.#previous === "") this.#isInArray = ARRAY_OF_STRINGS.test(text);
+    if (this.#previous === "") this.#isInArray = ARRAY_OF_STRINGS.test(text) && !isPrintedList(text);
     const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-80));
     if (!isArray && !this.#isInArray) return this.#unwrap(line, 0);
     const next = /[\s,[]*(?=["{])/y;
@@ -217,6 +220,12 @@ export class LineRestorer {
       source: (source ?? "") + prefix.replace(TIMESTAMP, "").replace(COUNTER, "").replace(/\s+/g, " "),
     };
   }
+}
+
+/** Whether a line is an array that the program itself has printed, such as its arguments, or a time and a message. */
+function isPrintedList(text: string): boolean {
+  const list = text.length > MAX_LIST_CHARS ? null : O.toNullable(O.tryCatch((): unknown[] => JSON.parse(text)));
+  return list !== null && (list.some((one) => typeof one !== "string") || !/[ {]/.test(list.join()));
 }
 
 function collectedAt({ at, prefix }: SavedLine): number {

@@ -11,6 +11,7 @@ import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { resolveRpcs } from "../foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../hints/hint.ts";
 import { type Events, type LogEvent, messageOf, NodeNames, writerOf } from "../log_event.ts";
+import { RECORDED_STEP } from "../native/log_line.ts";
 import { LogReader } from "../native/log_reader.ts";
 import { EventPacker } from "../packed_events.ts";
 import { writersOf } from "../sections.ts";
@@ -169,6 +170,7 @@ function* chainsOf(
   const names = new NodeNames();
   const contents: Content[] = [];
   for (const one of isNative ? [] : candidates) contents.push(yield* contentOf(logOf([one]), names));
+  const hasRecorded = candidates.some(({ opening }) => opening.isProgramOutput || opening.beginsWithinLine);
   const hasCurrent = candidates.some(isCurrent);
   // A short part of a cluster's log may have only the calls of one leader, and so look like that node's file.
   const nodesIn = ({ events }: Content): readonly NodeId[] =>
@@ -189,10 +191,13 @@ function* chainsOf(
       continue;
     }
     const isOfOneNode = !isNative && writers[i].length <= 1;
-    const isNewRun = !isNative && progress.isAheadOf(contents[i].events, isOfOneNode) &&
-      !(contents[i].hasTitle && writers[i].length === 1);
+    const isNewRun = isNative
+      ? previous !== undefined && (yield* isOtherLog(logOf([one]), one.opening, hasRecorded))
+      : contents[i].hasTitle && writers[i].length > 0
+      ? writers[i].length > 1
+      : progress.isAheadOf(contents[i].events, isOfOneNode);
     const before = isNewRun ? contents.slice(i - chain.length, i) : [];
-    if (isNewRun && !isSeparateRun(before, contents[i])) {
+    if (isNewRun && (isNative || !isSeparateRun(before, contents[i]))) {
       doubts.set(
         one.file,
         `${one.name} seems to begin a new run, so it is checked apart from ${previous?.name}. ` +
@@ -212,6 +217,15 @@ function* chainsOf(
     if (!isNative) progress.add(contents[i].events);
   }
   return chains;
+}
+
+/** Whether a file without a header has messages that `recordLog` did not write. `hasRecorded` covers its whole rotation. */
+function* isOtherLog(log: SavedLog, { beginsWithinLine, kind }: Opening, hasRecorded: boolean): Passes<boolean> {
+  if (kind === "steps") return !hasRecorded;
+  if (kind !== "foreign" || beginsWithinLine) return false;
+  let hasStep = false;
+  yield* log.read(({ text }) => !(hasStep ||= RECORDED_STEP.test(text)));
+  return !hasStep;
 }
 
 /** What a file of another implementation holds. */
