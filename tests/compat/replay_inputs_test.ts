@@ -242,3 +242,20 @@ testWithFiles(
     assertEquals(await Deno.readTextFile(`${out}/node-2.jsonl`), await Deno.readTextFile(`${out}/alone.jsonl`));
   },
 );
+
+testWithFiles("each state in a handwritten log begins a run, which fork selects by its number", async () => {
+  const path = `${tempDirectory()}/log.jsonl`;
+  const lines = [{}, { term: 3, role: "leader" }, { term: 5 }]
+    .flatMap((state) => [{ node: 1, state }, { node: 1, type: "Tick" }]);
+  await Deno.writeTextFile(path, lines.map((line) => JSON.stringify(line)).join("\n"));
+  assertStringIncludes((await run("replay", "--json", path)).out, '"runs":3');
+  assertEquals((await run("fork", path, "--run", "3", "--at", "1")).code, 0);
+});
+
+landingTest("shrink keeps the violation of a property that reports it only once", async () => {
+  const folder = tempDirectory();
+  const [log, check] = [`${folder}/log.jsonl`, `${folder}/check.js`];
+  await Deno.writeTextFile(log, logOf([1, 2, 3]));
+  await Deno.writeTextFile(check, 'let steps = 0; export default (_step) => ++steps === 2 ? "second" : null;');
+  assertEquals((await run("shrink", log, "--check", check, "--out", `${folder}/shrunk`)).code, 0);
+});

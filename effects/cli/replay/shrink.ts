@@ -21,7 +21,6 @@ import {
   type CheckedStep,
   doesTheSame,
   firstViolatedOf,
-  objectionTo,
   shrink,
   type Shrunken,
   type StepCheck,
@@ -194,9 +193,7 @@ function shrinkFirstViolation(
   return withTries(output, limit, (tried) =>
     attempt(() => {
       for (const { script, timeline } of candidates) {
-        const lines = objectionTo(script, whole, reducer)?.lines;
-        if (lines === undefined) continue;
-        const property = firstViolatedOf({ ...script, lines }, whole, reducer);
+        const property = firstViolatedOf(script, whole, reducer);
         const shrinkAfter = (given: Script, count: number, maxSteps: number = Infinity): Shrunken | null => {
           let steps = 0;
           const found = shrink(given, property, {

@@ -79,7 +79,7 @@ export function* eventsOfLog(events: Events, disk: DiskMode): Generator<RunEvent
     const { at, happened, line, node } = event;
     if ("applied" in happened) yield { type: "applied", line, at, applied: happened.applied };
     if ("state" in happened) {
-      const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened.state);
+      const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened);
       if (type !== "same") yield { type, line, at, state: happened.state };
     }
     for (const step of fold.take(event)) {

@@ -95,10 +95,11 @@ export function objectionTo(script: Script, property: AnyProperty, reducer: Redu
  */
 export function firstViolatedOf(script: Script, property: AnyProperty, reducer: Reducer): AnyProperty {
   const checks = [property()].flat();
-  const sentence = checks.length > 1 ? objectionTo(script, property, reducer)?.sentence : undefined;
-  if (sentence === undefined) return property;
+  const objection = checks.length > 1 ? objectionTo(script, property, reducer) : null;
+  if (objection === null) return property;
+  const { lines, sentence } = objection;
   const only = (i: number): AnyProperty => () => [property()].flat()[i];
-  const first = checks.findIndex((_, i) => objectionTo(script, only(i), reducer)?.sentence === sentence);
+  const first = checks.findIndex((_, i) => objectionTo({ ...script, lines }, only(i), reducer)?.sentence === sentence);
   return first < 0 ? property : only(first);
 }
 

@@ -86,8 +86,11 @@ export interface LogEvent {
     | { readonly violation: FoundViolation }
     /** The node finished a step that the log traces with its states and sent messages. */
     | { readonly step: TracedStep }
-    /** The node started in a state. An inferred state corrects an illustration and is not a restart. */
-    | { readonly state: Node; readonly isInferred?: true }
+    /**
+     * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
+     * after a step is always a restart.
+     */
+    | { readonly state: Node; readonly isInferred?: true; readonly isHandwritten?: true }
     /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
     | { readonly sent: PeerMessage; readonly isDropped?: true }
     /** The node reported its own state, as in "became leader at term 2". */

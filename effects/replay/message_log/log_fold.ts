@@ -30,14 +30,17 @@ export interface LogStep {
  *
  * - "start": it is the node's first.
  * - "same": the node already has that state, as at the top of a new log file.
- * - "restart": `start` may have returned it.
+ * - "restart": `start` may have returned it, or the log is handwritten.
  * - "jump": it is neither. The host has stepped an old state or changed it, or the log lacks some steps.
  */
 export type StateKind = "start" | "same" | "restart" | "jump";
 
+export type LoggedState = Extract<LogEvent["happened"], { readonly state: Node }>;
+
 /** `previous` is the result of the node's latest step, if it has taken one. */
-export function kindOfState(previous: Node | undefined, state: Node): StateKind {
+export function kindOfState(previous: Node | undefined, { isHandwritten, state }: LoggedState): StateKind {
   if (previous === undefined) return "start";
+  if (isHandwritten) return "restart";
   if (isEqual(previous, state)) return "same";
   return isJustStarted(state) ? "restart" : "jump";
 }

@@ -116,7 +116,7 @@ export class LogSummary {
   /** Counts a node start. */
   begin({ happened, line, node }: LogEvent): void {
     if (!("state" in happened) || happened.isInferred) return;
-    const kind = kindOfState(this.#stepped.get(node), happened.state);
+    const kind = kindOfState(this.#stepped.get(node), happened);
     if (kind === "restart" || kind === "jump") {
       const verb = kind === "restart" ? "restarts" : "continues in another state,";
       const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;

@@ -19,7 +19,7 @@ export interface ScannedStep {
   readonly node: NodeId;
   /**
    * Whether the node has restarted since its previous step, so that `before` is the state that it has recovered. It is
-   * false for a node's first step, and if the node has restarted in the very state that it had.
+   * false for a node's first step, and if a recorded node has restarted in the very state that it had.
    */
   readonly followsRestart: boolean;
   /** The state before the step. */
@@ -55,7 +55,7 @@ export function scanLog(log: string | Bytes | Iterable<string>): Either<Problem,
   const hooksFor: HooksFor = ({ locate }) => ({
     defersCauses: true,
     onEvent({ happened, node }, steps) {
-      if ("state" in happened && !happened.isInferred && kindOfState(latest.get(node), happened.state) === "restart") {
+      if ("state" in happened && !happened.isInferred && kindOfState(latest.get(node), happened) === "restart") {
         restarted.add(node);
       }
       for (const { after, at, before, line, message, outbox } of steps) {

@@ -15,7 +15,7 @@ import type { Findings } from "./findings.ts";
 import { isHostHint } from "./hints/host_contract/host_check.ts";
 import { RecentSteps } from "./hints/host_contract/recent_steps.ts";
 import type { LogEvent } from "./log_event.ts";
-import { kindOfState, type LogStep } from "./log_fold.ts";
+import { kindOfState, type LoggedState, type LogStep } from "./log_fold.ts";
 import { type LogSource, replayLogs } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
@@ -64,7 +64,7 @@ class RunParts {
   take({ at, happened, line, node: id }: LogEvent, steps: readonly LogStep[]): number {
     const ms = this.moments.add(line, at);
     const parts = entryOf(this.nodes, id, () => []);
-    if ("state" in happened) this.#addPart(parts, happened.state, line, happened.isInferred ?? false);
+    if ("state" in happened) this.#addPart(parts, happened, line);
     for (const step of steps) {
       parts[parts.length - 1].inputs.push({ message: step.message, ms });
       this.#latest.set(id, step.after);
@@ -73,14 +73,15 @@ class RunParts {
     return ms;
   }
 
-  #addPart(parts: RunPart[], node: Node, line: number, isInferred: boolean): void {
+  #addPart(parts: RunPart[], logged: LoggedState, line: number): void {
+    const { isInferred, state: node } = logged;
     // A part without inputs is replaced by the next one.
     const unused = parts.at(-1)?.inputs.length === 0 ? parts.pop() : undefined;
     if (isInferred) {
       parts.push({ line, isStart: parts.length === 0, isKnown: true, ...unused, node, inputs: [] });
       return;
     }
-    const kind = kindOfState(this.#latest.get(node.id), node);
+    const kind = kindOfState(this.#latest.get(node.id), logged);
     if (kind === "same") return;
     parts.push({ node, line, isStart: kind !== "jump", isKnown: this.#recent.find(node) !== null, inputs: [] });
   }

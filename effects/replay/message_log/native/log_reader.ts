@@ -381,7 +381,8 @@ export class LogReader implements EventReader {
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {
-    return { node: state.id, at, line: this.#line, happened: { state } };
+    const isHandwritten = this.disk !== "logged" && !this.skipsText;
+    return { node: state.id, at, line: this.#line, happened: isHandwritten ? { state, isHandwritten } : { state } };
   }
 
   #unwrap<A>(result: Either<string, A>): A {
