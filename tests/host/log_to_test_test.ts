@@ -135,6 +135,21 @@ landingTest("a log without any hint tests the fix if the host cannot start from 
   await assertFailsUntilFixed(log, await exampleStart(mistake), await exampleStart(null), mistake);
 });
 
+landingTest("a log tests the fix if the host is killed between the two halves of a write", async () => {
+  const log = `{"nodes":[1,2,3],"disk":"logged"}
+{"type":"Append","from":2,"to":1,"term":1,"prev":{"index":0,"term":0},"entries":[{"index":1,"term":1}],"commit":1}`;
+  const fixed = await exampleStart(null);
+  // The commit index becomes durable one write before its entries.
+  const wrong: StartHost = ({ delay, store, ...others }) => {
+    const set = (key: string, writes: object[]) => {
+      store.set(key, writes.with(-1, { ...writes.at(-1), entries: [] }));
+      delay().then(() => store.set(key, writes));
+    };
+    return fixed({ ...others, delay, store: { ...store, set } });
+  };
+  await assertFailsUntilFixed(log, wrong, fixed, "a torn write");
+});
+
 releaseTest("the correct example passes the test with the whole log of any run", async () => {
   const start = await exampleStart(null);
   for (let seed = 1; seed <= times(20, 1); seed++) await rerun((await storm(seed)).shared.join("\n"), start);

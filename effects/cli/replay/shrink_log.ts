@@ -104,6 +104,7 @@ function chooseTarget(logs: readonly Findings[]): Target {
     : ` Its other hints (${kinds.join(", ")}) prove no bug, and explain describes them.`;
   throw new NotFound(
     `There is nothing to shrink: replay finds no violation and no hint about the host.${others} ` +
+      `If your host has thrown an error, test it with the whole log (${GUIDE}). ` +
       "To keep a property of your own, pass it with --check.",
   );
 }
@@ -238,5 +239,8 @@ function adviceOn({ findings, group, hint }: Target, file: string): Advice {
   if (start !== undefined && "state" in start.happened && !isEmpty(start.happened.state)) {
     return fuzz(`the log lacks the first start of node ${mistake.node}, from which a test would rebuild its disk.`);
   }
-  return { test: "log", text: `Next: ${logTest} That test fails until the host is fixed.` };
+  const sends = hint.kind === "host-rule-3"
+    ? " If the mistake follows a failed send, let that send fail in the test too."
+    : "";
+  return { test: "log", text: `Next: ${logTest} That test fails until the host is fixed.${sends}` };
 }
