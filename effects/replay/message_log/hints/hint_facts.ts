@@ -162,7 +162,7 @@ interface FactsByKind
   "lagging-follower": Link & {
     lastIndex: number;
     answersHeartbeats: boolean;
-    /** Whether the follower has rejected an append in this term, and accepted none since. */
+    /** Whether the follower has rejected an append in this term, and has been sent no entries since. */
     hasRejected: boolean;
     /** The latest request with entries or a snapshot in this term, and whether its acknowledgement has arrived. */
     latest?: { readonly kind: "append" | "snapshot"; readonly isAcknowledged: boolean } | undefined;

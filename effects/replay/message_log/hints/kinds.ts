@@ -305,7 +305,9 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
       `${terms} leaders send ${
         sendsSome ? "too few" : "no"
       } heartbeats, and are replaced while they are still reachable` +
-      (silence ? `; leader ${silence.leader} sends node ${silence.node} nothing for ${silence.ms} ms` : ""),
+      (silence
+        ? `; leader ${silence.leader} sends node ${silence.node} nothing for ${silence.ms} ms, until that node campaigns`
+        : ""),
     causes: [
       possible("heartbeats-too-rare", (facts) => facts.sendsSome),
       possible("no-heartbeats", (facts) => !facts.sendsSome),

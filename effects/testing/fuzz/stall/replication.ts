@@ -80,10 +80,11 @@ function factsOfLag(reign: Reign, node: number): Partial<HintFacts<"lagging-foll
   const sent = sentTo(reign, node);
   const latest = sent.findLast(({ entries, type }) => type === "InstallSnapshot" || entries.length > 0);
   const isAcknowledged = !!latest?.response?.isPositive && hasArrived(latest.response);
+  const answer = sent.findLast(({ response }) => hasArrived(response))?.response;
   return {
     needsSnapshot: snapshot > match,
     latest: latest && { kind: latest.type === "InstallSnapshot" ? "snapshot" : "append", isAcknowledged },
-    hasRejected: sent.findLast(({ response }) => hasArrived(response))?.response?.isPositive === false,
+    hasRejected: answer?.isPositive === false && (latest?.sentBy ?? 0) < answer.at,
   };
 }
 
