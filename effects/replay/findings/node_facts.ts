@@ -10,6 +10,7 @@ import {
   findStep,
   hasTicks,
   ignoredIn,
+  MIN_UNIX_MS,
   nodeAt,
   objectionsIn,
   stepsWhere,
@@ -32,7 +33,9 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
         }
       }
       const byMs = run.aheadMs ?? 0;
-      if (Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
+      // The times of a log may count from the start of each process, as those of `performance.now` do.
+      const hasWallClock = run.place.unit !== "line" || from >= MIN_UNIX_MS;
+      if (hasWallClock && Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
         yield fact({ type: "ClockDiffers", node, byMs }, { from, to: next?.from ?? Infinity });
       }
       if (run.end === "gap") continue;
