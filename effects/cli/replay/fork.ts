@@ -9,6 +9,7 @@ import { step as coreStep } from "../../../core/step.ts";
 import type { Message } from "../../../core/message.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import { EditError, forkRun } from "../../replay/edit/fork.ts";
+import { DEFAULT_MAX_STEPS } from "../../replay/edit/fork_simulation.ts";
 import { eventsOfFork, runsOfFork } from "../../replay/edit/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
 import { decodeAnyMessage } from "../../replay/message_log/native/any_message.ts";
@@ -108,7 +109,12 @@ function forkCluster(
     const edits = orThrow(parseEdits(options, (text) => readAddressedMessage(text, sole)));
     const write = (step: Reducer): TaskEither<Problem, readonly string[]> =>
       attempt(async () => {
-        const forked = orThrow(attemptEdit(() => forkTimeline(timeline, edits, { step })));
+        // The limit is for a cluster that never stops sending, so it must leave room for the recorded steps.
+        const maxSteps = DEFAULT_MAX_STEPS + 2 * (timeline.length - at);
+        const forked = orThrow(attemptEdit(() => forkTimeline(timeline, edits, { maxSteps, step })));
+        if (forked.steps.length >= maxSteps) {
+          output.err(`warning: the fork ends early, after ${many(maxSteps, "step")}, because its nodes keep sending.`);
+        }
         const log = isLog ? [...logOf(() => eventsOfFork(timeline, forked), timeline, input.recordings)] : null;
         if (out === undefined) return log ?? [];
         if (log !== null) orThrow(await writeFile(out, log, input.recordings)());

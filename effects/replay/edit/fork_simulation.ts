@@ -14,7 +14,7 @@ import { recover } from "./recovery.ts";
 import { eventsOfTimeline } from "./run_events.ts";
 
 /** The default limit on steps after a fork. */
-const DEFAULT_MAX_STEPS = 100_000;
+export const DEFAULT_MAX_STEPS = 100_000;
 
 /** A message in flight that was not sent in the recording. */
 interface Envelope {

@@ -105,6 +105,23 @@ for (const mistake of Object.keys(EXAMPLE_MISTAKES) as ExampleMistake[]) {
   });
 }
 
+releaseTest("a fork that changes nothing keeps every step of a long log", async () => {
+  const ticks = Array.from({ length: 100_100 }, () => '{"node":1,"message":{"type":"Tick","random":0.5}}');
+  const logs = saved(sharedFile(['{"nodes":[1],"disk":"logged"}', ...ticks]));
+  const { out } = await run(
+    "fork",
+    logs,
+    "--at",
+    "5",
+    "--to",
+    "log",
+    "--out",
+    `${tempDirectory()}/copy.jsonl`,
+    "--json",
+  );
+  assertEquals(JSON.parse(out).steps, ticks.length - 5);
+});
+
 // ---- Incidents ----
 
 /** A log shows a crash up to one tick early, and a start up to one tick late. */
@@ -213,6 +230,16 @@ for (const mistake of [null, "steps a stale state after an await"] as const) {
     });
   }
 }
+
+landingTest("explain reports no wrong clock if the times count from the start of each process", async () => {
+  const cluster = new TimedCluster(1, { skews: new Map([[1, -START_MS], [2, -START_MS], [3, -START_MS - 5_000]]) });
+  for (const ids of [[1, 2], [3]]) {
+    for (const id of ids) cluster.start(id);
+    await cluster.work(5_000);
+  }
+  const findings = findingsOf(right(await openTimeline([saved(cluster.filePerNode)])));
+  assertEquals(findings.filter(({ cause }) => cause.type === "ClockDiffers"), []);
+});
 
 landingTest("explain takes a clock that is set during the run for no other fault", async () => {
   for (const seed of seeds(times(40, 2))) {
