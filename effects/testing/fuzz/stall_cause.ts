@@ -1,7 +1,7 @@
 // Explains a run without progress, or with an unstable leader, by what its nodes were still sending at its end.
 //
-// The finders of `replay` detect every kind of stall that a log can show. `stall/` adds the facts that need the whole run,
-// and the kinds that only a run without loss can show. `hints/kinds.ts` words them all.
+// The finders of `replay` detect the stalls that show in the messages alone. `stall/` adds the facts that need the whole
+// run, and the stalls that show only if losses, proposals or applied commands are known. `hints/kinds.ts` words them all.
 import { isFromLeader, type Transit } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";
