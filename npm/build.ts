@@ -35,6 +35,7 @@ function build(): void {
   writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
   writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');
   removeBundlerComments();
+  removeIndentation("command/cli.js");
   addDeclarations();
   for (const path of [MODULES, `${MODULES}.tgz`]) rmSync(path, { recursive: true });
   // Help and errors suggest `deno task`, which works only in a clone.
@@ -79,6 +80,15 @@ function withoutRequire(text: string): string {
 function removeBundlerComments(): void {
   for (const path of listFiles("dist/cjs", ".js")) edit(path, (text) => text.replaceAll(/^\/\/ [\w/]+\.js\n/gm, ""));
   for (const path of listFiles("dist/command", ".js")) edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
+}
+
+/** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. */
+function removeIndentation(bundle: string): void {
+  // Its input is indented with spaces, so a tab there may belong to a template literal.
+  if (/^\t/m.test(readFileSync(`${MODULES}/${bundle}`, "utf8"))) {
+    throw new Error(`A line of ${bundle} begins with a tab.`);
+  }
+  edit(`dist/${bundle}`, (text) => text.replaceAll(/^\t+/gm, ""));
 }
 
 /** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */
