@@ -1,8 +1,16 @@
 /** `shrink` reduces the failing logs of random runs to a few dozen lines, and keeps their first findings. */
 import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
-import { filePerNode, MISTAKES, recordRun, sharedFile, withLostEndings } from "../message_log/recorded_runs.ts";
+import {
+  filePerNode,
+  type Mistake,
+  MISTAKES,
+  recordRun,
+  sharedFile,
+  withLostEndings,
+} from "../message_log/recorded_runs.ts";
 import { assertOnlySentMessages, shrunk } from "./shrunk_logs.ts";
 
 const MAX_LINES = 72;
@@ -32,7 +40,10 @@ for (const [name, mistake] of Object.entries(MISTAKES)) {
 }
 
 landingTest("shrink finds nothing to keep in a correct run", async () => {
+  // The schedules repeat one `random` for several ticks, which breaks rule 6 of the contract.
+  const { next } = seededRandom(1);
+  const receive: Mistake["receive"] = (message) => message.type === "Tick" ? { ...message, random: next() } : message;
   for (let seed = 1; seed <= times(20, 2); seed++) {
-    assertEquals(await shrunk(filePerNode(recordRun(seed)), `seed ${seed}`), null);
+    assertEquals(await shrunk(filePerNode(recordRun(seed, { receive })), `seed ${seed}`), null);
   }
 });

@@ -54,7 +54,9 @@ Deno.test("wall-clock times are used unless a message would arrive before it was
   const begun = (second: number) => clockOffsets([run(1, 1e12), run(1, second)], [0, 0], [null, null], pairs);
   assertEquals(begun(1e12 + 506), [1e12, 1e12 + 506]);
   assertEquals(begun(1e12 + 900), [1e12, 1e12 + 510]);
-  assertEquals(begun(1e12 - 900), [1e12, 1e12 + 490]);
+  assertEquals(begun(1e12 - 400), [1e12, 1e12 + 490]);
+  // If they differ by over a second, the median clock becomes the reference. Of two, that is the earlier one.
+  assertEquals(begun(1e12 - 900), [1e12 - 1_390, 1e12 - 900]);
 });
 
 Deno.test("a run starts after the node's previous run ended", () => {
