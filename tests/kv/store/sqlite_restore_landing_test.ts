@@ -6,6 +6,7 @@ import { bytes } from "../../support/bytes.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { apply, collect, contentsOf, countOf, joined, set, streamOf, valuesOf } from "./kv_support.ts";
 import { databasesIn, openSqlite, withSqlite } from "./sqlite_support.ts";
+import { vacuumInto } from "./stray_files.ts";
 import { inFolder } from "../../support/directory.ts";
 import { releaseTest } from "../../support/tiers.ts";
 
@@ -88,11 +89,23 @@ test("a truncated snapshot fails the store and leaves the old state on disk", ()
     await again.close();
   }));
 
-Deno.test("a user's file with the name of a partial restore survives a start without the record", () =>
-  inFolder(async (folder) => {
-    await (await openSqlite(folder)).close();
-    Deno.removeSync(`${folder}/pairs-0.db-current`);
-    Deno.writeTextFileSync(`${folder}/pairs-2.db.part`, "Do not delete.");
-    await (await openSqlite(folder)).close();
-    assertEquals(Deno.readTextFileSync(`${folder}/pairs-2.db.part`), "Do not delete.");
-  }));
+const LOOKALIKES: Readonly<Record<string, (path: string, database: string) => void>> = {
+  "text": (path) => Deno.writeTextFileSync(path, "Do not delete."),
+  "file that begins with zeros": (path) => Deno.writeTextFileSync(path, "\0\0\0Do not delete."),
+  "unreadable file": (path) => Deno.writeTextFileSync(path, "Do not delete.", { mode: 0o200 }),
+  "directory": (path) => Deno.mkdirSync(path),
+  "copy by VACUUM INTO": (path, database) => vacuumInto(database, path),
+};
+
+for (const [kind, create] of Object.entries(LOOKALIKES)) {
+  Deno.test(`a user's ${kind} with the name of a partial restore survives a start without the record`, () =>
+    inFolder(async (folder) => {
+      const path = `${folder}/pairs-2.db.part`;
+      await (await openSqlite(folder)).close();
+      Deno.removeSync(`${folder}/pairs-0.db-current`);
+      create(path, `${folder}/pairs-1.db`);
+      const { size } = Deno.statSync(path);
+      await (await openSqlite(folder)).close();
+      assertEquals(Deno.statSync(path).size, size);
+    }));
+}

@@ -129,7 +129,7 @@ export class StrayFiles {
 }
 
 /** Runs in a process of its own, because Deno allows `VACUUM INTO` only with unrestricted access to files. */
-function vacuumInto(source: string, path: string): void {
+export function vacuumInto(source: string, path: string): void {
   const program = `import { DatabaseSync } from "node:sqlite";
     using database = new DatabaseSync(Deno.args[0], { readOnly: true });
     database.prepare("VACUUM INTO ?").run(Deno.args[1]);`;

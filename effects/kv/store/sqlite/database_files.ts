@@ -15,6 +15,7 @@ import { makeDirectory } from "../../../runtime/input/data_dir.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { mayRead } from "../../../runtime/platform/permissions.ts";
+import { STORED_FAMILIES } from "../pair.ts";
 import { headerOf, withFile } from "./wal_file.ts";
 
 /** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
@@ -35,6 +36,9 @@ const MAX_RECORDED_NUMBERS = 30;
 
 /** The page size in bytes. Larger pages would overflow less often, but make random writes costlier. */
 export const PAGE_BYTES = 8192;
+
+/** One table for each family, one for system records, and `facts`. Creating each raises the schema version by one. */
+export const TABLE_COUNT: number = STORED_FAMILIES.length + 2;
 
 export const LOCK = "lock";
 
@@ -232,12 +236,25 @@ function partPath(folder: string, number: number): string {
 
 /** The name alone proves nothing, because it is guessed if the record is missing. */
 function isPartialRestore(path: string): boolean {
-  if (isMissing(path)) return false;
+  if (!isReadableFile(path)) return false;
   const header = headerOf(path);
-  // A crash may precede the first write.
-  if (header === null) return !withFile(path, (read) => read(0, 1))?.getUint8(0);
-  // A copy of a database that has been opened is in WAL mode, and a partial one never is.
-  return header.pageBytes === PAGE_BYTES && !header.isInWalMode;
+  if (header === null) return beginsWithBlankPage(path); // A crash may precede the first write.
+  // A database that has been opened is in WAL mode, and SQLite gives each copy a later schema version.
+  return header.pageBytes === PAGE_BYTES && !header.isInWalMode && header.generation <= TABLE_COUNT;
+}
+
+function isReadableFile(path: string): boolean {
+  try {
+    return !isMissing(path) && fs.lstatSync(path).isFile() && withFile(path, () => true) !== null;
+  } catch (error) {
+    if (["EACCES", "EPERM"].includes(Object(error).code)) return false;
+    throw error;
+  }
+}
+
+function beginsWithBlankPage(path: string): boolean {
+  const page = withFile(path, (read, size) => read(0, Math.min(size, PAGE_BYTES)));
+  return page !== null && new Uint8Array(page.buffer).every((byte) => byte === 0);
 }
 
 function isTaken(folder: string, number: number): boolean {

@@ -16,9 +16,16 @@ import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts
 import { reasonOf } from "../../../runtime/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { readMark } from "./checkpoint_mark.ts";
-import { databasePath, freeNumber, isDiscarded, type OwnNumbers, readOwnNumbers } from "./database_files.ts";
+import {
+  databasePath,
+  freeNumber,
+  isDiscarded,
+  type OwnNumbers,
+  readOwnNumbers,
+  TABLE_COUNT,
+} from "./database_files.ts";
 import { storeError } from "./row_checksum.ts";
-import { BUSY_TIMEOUT_MS, PAGE_BYTES, readFacts, TABLE_COUNT } from "./schema.ts";
+import { BUSY_TIMEOUT_MS, PAGE_BYTES, readFacts } from "./schema.ts";
 import { headerOf } from "./wal_file.ts";
 
 /** A mark without its database shows that the database was lost. */

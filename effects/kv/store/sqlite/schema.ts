@@ -47,8 +47,6 @@ const SCHEMA = [
   "CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID",
 ];
 
-export const TABLE_COUNT: number = SCHEMA.length;
-
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
