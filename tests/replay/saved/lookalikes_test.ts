@@ -182,10 +182,18 @@ const append = (from: number, to: number, term = 1) => (
 Deno.test("an older log of another Raft does not excuse a violation that a file proves by itself", async () => {
   const files = { "run.1.log": campaign(1, true), "run.log": [...campaign(1, false), ...linesOf(append(3, 1))] };
   assertEquals(await rulesIn(files), [[], ["leader-without-majority"]]);
+  assertStringIncludes(String((await reportsOn(files))[1].notes), "If the files were rotated during one run, no rule");
 });
 
 Deno.test("the numbers of separate logs need not be consecutive", async () => {
   assertEquals(await rulesIn({ "seed.7": campaign(1, false), "seed.3": campaign(1, false) }), [[], []]);
+});
+
+Deno.test("the check of another Raft's log is incomplete if one of its rotated files is missing", async () => {
+  for (const inTerm of [(term: number) => campaign(term, true), (term: number) => heartbeat("1>2", term)]) {
+    const reports = await reportsOn({ "run.log.3": inTerm(1), "run.log.1": inTerm(2), "run.log": inTerm(3) });
+    assertStringIncludes(String(reports.flatMap(({ incompleteBecause = [] }) => incompleteBecause)), "is missing");
+  }
 });
 
 Deno.test("a numbered log that begins with a test of its own gets its own report", async () => {
