@@ -247,9 +247,11 @@ testWithFiles("each state in a handwritten log begins a run, which fork selects 
   const path = `${tempDirectory()}/log.jsonl`;
   const lines = [{}, { term: 3, role: "leader" }, { term: 5 }]
     .flatMap((state) => [{ node: 1, state }, { node: 1, type: "Tick" }]);
-  await Deno.writeTextFile(path, lines.map((line) => JSON.stringify(line)).join("\n"));
-  assertStringIncludes((await run("replay", "--json", path)).out, '"runs":3');
-  assertEquals((await run("fork", path, "--run", "3", "--at", "1")).code, 0);
+  for (const log of [lines, [{ nodes: [1], disk: "logged" }, ...lines.slice(1)]]) {
+    await Deno.writeTextFile(path, log.map((line) => JSON.stringify(line)).join("\n"));
+    assertStringIncludes((await run("replay", "--json", path)).out, '"runs":3');
+    assertEquals((await run("fork", path, "--run", "3", "--at", "1")).code, 0);
+  }
 });
 
 landingTest("shrink keeps the violation of a property that reports it only once", async () => {

@@ -100,6 +100,8 @@ export class LogReader implements EventReader {
   readonly #locate: NonNullable<LogReaderOptions["locate"]>;
   readonly #isStrict: boolean;
   readonly skipsText: boolean;
+  /** Whether the latest header has the fields that `recordLog` always writes. */
+  #hasRecordedHeader = false;
   readonly #statedLogs: StatedLogs;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
@@ -264,6 +266,7 @@ export class LogReader implements EventReader {
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = optionsInVersion(given, version);
     this.disk = disk;
+    this.#hasRecordedHeader = disk === "logged" && isObject(value) && "version" in value;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
     const model = this.#model = this.#unwrap(newNode({ id: voters[0], options, voters }));
@@ -381,7 +384,7 @@ export class LogReader implements EventReader {
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {
-    const isHandwritten = this.disk !== "logged" && !this.skipsText;
+    const isHandwritten = !this.#hasRecordedHeader && !this.skipsText;
     return { node: state.id, at, line: this.#line, happened: isHandwritten ? { state, isHandwritten } : { state } };
   }
 
