@@ -181,7 +181,11 @@ function readCandidates(input: CommandInput, segment: number | undefined): TaskE
 const MAX_LITERAL_STEPS = 2_000_000;
 
 /** Ends the search in a literal script. */
-class TooSlow extends Error {}
+class TooSlow extends Error {
+  constructor(readonly tries: number) {
+    super();
+  }
+}
 
 /** Shrinks the first script that violates the property. */
 function shrinkFirstViolation(
@@ -201,7 +205,8 @@ function shrinkFirstViolation(
             tries: limit - count,
             tried: (n, length) => {
               tried(count + n, length);
-              if ((steps += length) > maxSteps) throw new TooSlow();
+              // Starting over discards the result so far, so it needs enough of the remaining tries.
+              if ((steps += length) > maxSteps && n <= limit / 2) throw new TooSlow(n);
             },
           });
           return found && { ...found, tries: count + found.tries };
@@ -212,6 +217,7 @@ function shrinkFirstViolation(
         } catch (error) {
           if (!(error instanceof TooSlow) || timeline === undefined) throw error;
           const first = new Tries({ tries: limit, tried });
+          first.count = error.tries;
           const short = shortenRun(() => eventsOfTimeline(timeline), property, reducer, first);
           found = (short && shrinkAfter(short, first.count)) ?? shrinkAfter(script, first.count);
         }

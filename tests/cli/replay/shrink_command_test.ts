@@ -1,5 +1,6 @@
 /** What `shrink` writes and says for each kind of input. */
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
+import { pathToFileURL } from "node:url";
 import { type Files, saved, sharedFile } from "../../replay/message_log/recorded_runs.ts";
 import { storm, TimedCluster } from "../../replay/message_log/timed_runs.ts";
 import { shrunk } from "../../replay/shrink/shrunk_logs.ts";
@@ -100,11 +101,17 @@ releaseTest("a function of each step may report a violation with another value t
 
 releaseTest("shrink --check shortens a run whose literal script cannot be reduced", async () => {
   const { shared } = await storm(3, { correctLines: 1_500, rounds: 1 });
-  const source =
-    'export default ({ after }) => after.role === "leader" && after.term >= 3 && after.commit > 3 ? "late" : null;';
-  const { code, err, out } = await shrinkWith(sharedFile(shared), source);
+  const check = '({ after }) => after.role === "leader" && after.term >= 3 && after.commit > 3 ? "late" : null';
+  const { code, err, out } = await shrinkWith(sharedFile(shared), `export default ${check};`);
   assertEquals(code, 0, err);
   assertLess(Number(/^(\d+) inputs/m.exec(out)?.[1]), 200, out);
+
+  const counting = `export let attempts = 0; export default () => (attempts++, ${check});`;
+  const { folder } = await shrinkWith(sharedFile(shared), counting, "--tries", "2000");
+  const { attempts } = await import(pathToFileURL(`${folder}/check.ts`).href);
+  assertLess(500, attempts);
+  // The property is also created a few times outside the search.
+  assertLess(attempts, 2_010);
 });
 
 landingTest("a property that cannot check anything is a usage error", async () => {
