@@ -30,7 +30,7 @@ import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
-import { findLogs, findSkippedLinks, LINK_NOT_FOLLOWED, readLogLines } from "../../replay/open/log_files.ts";
+import { findLogs, findSkippedLinks, isPipe, LINK_NOT_FOLLOWED, readLogLines } from "../../replay/open/log_files.ts";
 import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
 import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
@@ -449,7 +449,8 @@ function explainLogsOnly(
   const all = collectNotes(paths, new LogNotes([], { from: -Infinity, to: Infinity }));
   // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
   const chosen = !hasTimeOption(options) ? all : pipe(
-    all,
+    attempt(() => refusePipes(paths)),
+    TE.flatMap(() => all),
     TE.flatMapEither(({ notes }) => resolveTimeRangeIn(notes.extent, options)),
     TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
   );
@@ -469,6 +470,14 @@ function explainLogsOnly(
       return narrator.sentences;
     }),
   );
+}
+
+async function refusePipes(paths: readonly string[]): Promise<void> {
+  for (const path of paths) {
+    if (await isPipe(path)) {
+      throw new BadInput(`--logs: ${path} is a pipe, but a time option reads the log twice. Save it to a file first.`);
+    }
+  }
 }
 
 function collectNotes(

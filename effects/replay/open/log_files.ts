@@ -84,11 +84,15 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
   yield restored;
 }
 
+/** Whether the path can be read only once. */
+export function isPipe(path: string): Promise<boolean> {
+  return stat(path).then((info) => !info.isFile() && !info.isDirectory(), () => false);
+}
+
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readFileLines(path: string, options: TextLinesOptions): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ ...options, fatal: false });
-  const isPipe = await stat(path).then((info) => !info.isFile(), () => false);
-  const head = isPipe ? null : await readFirstBytes(path);
+  const head = await isPipe(path) ? null : await readFirstBytes(path);
   try {
     for await (const chunk of readChunks(path, head)) yield text.push(chunk);
   } catch (error) {

@@ -241,3 +241,11 @@ test("explain --logs reads rotated and compressed node logs, with or without a r
     }
   });
 });
+
+landingTest("explain --logs says that a time option cannot be used with a pipe", async () => {
+  const path = `${tempDirectory()}/pipe`;
+  await new Deno.Command("mkfifo", { args: [path] }).output();
+  const { code, err } = await run("explain", "--logs", path, "--at", "10:00:02");
+  assertEquals(code, 2);
+  assertStringIncludes(err, "Save it to a file first.");
+});
