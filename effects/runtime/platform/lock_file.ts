@@ -113,7 +113,18 @@ function lockInDeno(path: string, mode: number): Lock {
   } finally {
     if (!locked) file.close();
   }
-  return locked ? O.some(() => file.close()) : O.none;
+  return locked ? O.some(releaser(() => file.unlockSync(), () => file.close())) : O.none;
+}
+
+/**
+ * Closing alone may not release a lock at once: a child process that another thread is starting shares the descriptor
+ * until it executes its program. A node that opens its directory again would then find it locked.
+ */
+function releaser(unlock: () => unknown, close: () => void): () => void {
+  return () => {
+    O.tryCatch(unlock); // If it fails, closing still releases the lock.
+    close();
+  };
 }
 
 /** Returns null if no native lock is available. */
@@ -174,7 +185,7 @@ function runFlock(args: readonly string[], file: number): "locked" | "held" | "m
 function ownedByThread(file: number): () => void {
   const bun = Reflect.get(globalThis, "Bun");
   const path = bun?.isMainThread === false ? inspect(() => fs.readlinkSync(`/proc/self/fd/${file}`)) : undefined;
-  if (path === undefined) return closer(file);
+  if (path === undefined) return releaser(() => runFlock(["-u", "0"], file), closer(file));
   const writer = bun.file(file).writer();
   const holdsLock = (link: string): boolean =>
     inspect(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK")) ?? false;
