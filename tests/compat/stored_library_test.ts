@@ -280,7 +280,7 @@ for (const name of JOINING) {
               );
               const votes = ({ clusterId, configuration, id } = store.node.status()): boolean =>
                 clusterId === expected.clusterId && configuration.voters.includes(id);
-              while (!votes()) await wait(100, options.clock);
+              while (!votes()) await Promise.race([wait(100, options.clock), store.stopped]);
               assertEquals(await store.read(), expected.state, `process ${directory}`);
               if (expected.ids?.[directory] !== undefined) assertEquals(store.node.id, expected.ids[directory]);
             }),
