@@ -355,15 +355,10 @@ class Life {
   }
 
   #openOutside(readOnly: boolean, keepsReading: boolean): void {
-    const name = fs.readdirSync(folder).find((name) => /^pairs-\d+\.db$/.test(name));
+    // After a restore, the store may still be deleting the replaced database, which has a lower number.
+    const current = Math.max(...fs.readdirSync(folder).map((name) => Number(/^pairs-(\d+)\.db$/.exec(name)?.[1] ?? 0)));
     this.steps.push(readOnly ? "(read-only)" : "(writable)");
-    try {
-      this.#outside = new DatabaseSync(`${folder}/${name}`, { readOnly });
-    } catch (error) {
-      // After a restore, the store may have deleted the replaced database since it was listed.
-      if (name === undefined || fs.existsSync(`${folder}/${name}`)) throw error;
-      return this.#openOutside(readOnly, keepsReading);
-    }
+    this.#outside = new DatabaseSync(`${folder}/pairs-${current}.db`, { readOnly });
     this.#execOutside(`${keepsReading ? "BEGIN; " : ""}SELECT count(*) FROM facts`);
   }
 
