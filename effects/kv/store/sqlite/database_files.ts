@@ -12,6 +12,7 @@ import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import { isMissing } from "../../../runtime/disk/unlinked.ts";
 import { makeDirectory } from "../../../runtime/input/data_dir.ts";
+import { isForbidden } from "../../../runtime/input/file_error.ts";
 import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
 import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
 import { mayRead } from "../../../runtime/platform/permissions.ts";
@@ -247,7 +248,7 @@ function isReadableFile(path: string): boolean {
   try {
     return !isMissing(path) && fs.lstatSync(path).isFile() && withFile(path, () => true) !== null;
   } catch (error) {
-    if (["EACCES", "EPERM"].includes(Object(error).code)) return false;
+    if (isForbidden(error)) return false;
     throw error;
   }
 }
