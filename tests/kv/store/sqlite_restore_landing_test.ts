@@ -107,5 +107,6 @@ for (const [kind, create] of Object.entries(LOOKALIKES)) {
       const { size } = Deno.statSync(path);
       await (await openSqlite(folder)).close();
       assertEquals(Deno.statSync(path).size, size);
+      if (kind === "text") assertEquals(Deno.readTextFileSync(path), "Do not delete.");
     }));
 }
