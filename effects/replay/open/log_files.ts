@@ -1,5 +1,5 @@
 // Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
-import { readdir, stat } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
@@ -84,9 +84,11 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
   yield restored;
 }
 
-/** Whether the path can be read only once. */
-export function isPipe(path: string): Promise<boolean> {
-  return stat(path).then((info) => !info.isFile() && !info.isDirectory(), () => false);
+/** Whether the path can be read only once. A terminal counts, but `/dev/null` is empty every time. */
+export async function isPipe(path: string): Promise<boolean> {
+  const info = await stat(path).catch(() => null);
+  return info !== null && !info.isFile() && !info.isDirectory() &&
+    await realpath(path).catch(() => path) !== "/dev/null";
 }
 
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */

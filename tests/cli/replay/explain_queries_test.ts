@@ -249,3 +249,11 @@ landingTest("explain --logs says that a time option cannot be used with a pipe",
   assertEquals(code, 2);
   assertStringIncludes(err, "Save it to a file first.");
 });
+
+landingTest("explain --logs accepts /dev/null beside a log, also with a time option", async () => {
+  const path = `${tempDirectory()}/node.log`;
+  const line = (second: number) => `{"time":"2026-12-01T10:00:0${second}.000Z","level":"error","message":"Boom"}\n`;
+  await Deno.writeTextFile(path, line(0) + line(1));
+  const { code, err } = await run("explain", "--logs", path, "--logs", "/dev/null", "--at", "2026-12-01T10:00:00Z");
+  assertEquals(code, 0, err);
+});
