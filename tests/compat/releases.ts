@@ -17,6 +17,7 @@ export const RELEASES = {
   "0.8.0": { commit: "abd4f89d", clusterVersion: 8 },
   "0.9.0": { commit: "a8840fe6", clusterVersion: 8 },
   "0.10.0": { commit: "5cd4e0f3", clusterVersion: 8 },
+  "0.11.0": { commit: "ae84c822", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
 
 /** The commit of the newest release. */
