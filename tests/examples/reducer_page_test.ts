@@ -34,7 +34,7 @@ testsThatNeed("read")("the reducer's reference has the fields of every effect an
   for (const [name, fields] of rows) assertEquals(fields, fieldsOf(name, source).join(", "), name);
 
   const effects = /^export type Effect =(.*?);/ms.exec(source)![1].match(/\w+/g)!;
-  const used = Array.from(read("docs/examples/host/logic.ts").matchAll(/type: "(\w+)"/g), ([, name]) => name);
+  const used = Array.from(read("tests/host/handwritten/logic.ts").matchAll(/type: "(\w+)"/g), ([, name]) => name);
   assertGreater(used.length, 5);
   assertEquals([...effects, ...used].filter((name) => !rows.some(([listed]) => listed === name)), []);
 });

@@ -1,13 +1,13 @@
-// Runs the example host on simulated time with injected faults, and records each run as one shared log and as a file
-// per node. A mistake is planted by patching the example's source.
+// Runs the handwritten host on simulated time with injected faults, and records each run as one shared log and as a file
+// per node. A mistake is planted by patching its source.
 import { assert } from "@std/assert";
 import { type ChangeType, NO_CHANGE, proposal, proposeConfChange, type step } from "../../../core/mod.ts";
-import { Host } from "../../../docs/examples/host/logic.ts";
+import { Host } from "../../host/handwritten/logic.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { Files } from "./recorded_runs.ts";
 
-export const EXAMPLE = new URL("../../../docs/examples/host/", import.meta.url);
+export const EXAMPLE = new URL("../../host/handwritten/", import.meta.url);
 
 const WRITE = "if (hasData) await this.#shell.write(Persist.encode(persist), replacesAll);";
 

@@ -1,8 +1,8 @@
-// Hosts of docs/examples/host/logic.ts in one process. A seed decides the order in which messages arrive and writes end.
+// Hosts of handwritten/logic.ts in one process. A seed decides the order in which messages arrive and writes end.
 import { assert } from "@std/assert";
 import { setImmediate } from "node:timers";
 import { type ChangeType, NO_CHANGE, type Proposal, proposal, proposeConfChange, step } from "../../core/mod.ts";
-import { Host } from "../../docs/examples/host/logic.ts";
+import { Host } from "./handwritten/logic.ts";
 import { type Random, seededRandom } from "../../effects/runtime/random/random.ts";
 
 export function command(text: string): readonly Proposal[] {
@@ -26,7 +26,7 @@ export interface ClusterOptions {
   readonly stepFor?: (id: number) => typeof step;
 }
 
-export class ExampleCluster {
+export class HandwrittenCluster {
   readonly running = new Map<number, Host>();
   /** The commands in each node's state machine. */
   readonly commands = new Map<number, string[]>();

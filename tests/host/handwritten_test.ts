@@ -1,23 +1,23 @@
-// Tests the logic of the example host under simulated faults.
+// Tests the logic of the handwritten host under simulated faults.
 import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { createNode } from "../../docs/examples/host/fuzz.ts";
-import { Host } from "../../docs/examples/host/logic.ts";
+import { createNode } from "./handwritten/fuzz.ts";
+import { Host } from "./handwritten/logic.ts";
 import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
 import { FuzzFailure, fuzzRaft, type RaftHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
 import { LANDING, landingTest, releaseTest } from "../support/tiers.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
-import { change, command, ExampleCluster } from "./example_cluster.ts";
+import { change, command, HandwrittenCluster } from "./handwritten_cluster.ts";
 
-landingTest("the example host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
+landingTest("the handwritten host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
   const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 4), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
 });
 
-releaseTest("the example's adapter fails if a write resolves before it is durable", async () => {
+releaseTest("the adapter of the handwritten host fails if a write resolves before it is durable", async () => {
   const withLateWrites = (fuzzer: RaftHost) => {
     const set = (key: string, value: unknown) => fuzzer.clock.setTimeout(() => fuzzer.store.set(key, value), 10);
     return createNode({ ...fuzzer, store: { get: fuzzer.store.get, set } });
@@ -25,16 +25,16 @@ releaseTest("the example's adapter fails if a write resolves before it is durabl
   await assertRejects(() => fuzzRaft(withLateWrites), FuzzFailure, "rule 2 of the contract");
 });
 
-testsThatNeed("read")("the logic of the example host uses no API of a runtime", async () => {
+testsThatNeed("read")("the logic of the handwritten host uses no API of a runtime", async () => {
   for (const file of ["logic.ts", "requests.ts"]) {
-    const source = await Deno.readTextFile(new URL(`../../docs/examples/host/${file}`, import.meta.url));
+    const source = await Deno.readTextFile(new URL(`./handwritten/${file}`, import.meta.url));
     assertNotMatch(source, /\bDeno\b|"node:|setTimeout|setInterval|Math\.random|Date\.now/);
   }
 });
 
-describe("the example host", () => {
+describe("the handwritten host", () => {
   it("reports each outcome", async () => {
-    const cluster = new ExampleCluster([1, 2, 3], { snapshotEvery: 3 });
+    const cluster = new HandwrittenCluster([1, 2, 3], { snapshotEvery: 3 });
     const [leader, follower] = [await cluster.elect(1), cluster.host(2)];
     assertEquals(await cluster.until(leader.propose(command("a=1"))), "OK");
     assertEquals(await cluster.until(leader.read()), "OK");
@@ -79,7 +79,7 @@ describe("the example host", () => {
         // As with --record, each process has its own log, and appends it to its node's file.
         const files: string[][] = [[], [], [], []];
         const stepFor = (id: number) => recordLog({ write: (line) => files[id - 1].push(line) }).step;
-        const cluster = new ExampleCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor });
+        const cluster = new HandwrittenCluster([1, 2, 3], { seed, snapshotEvery: 4, stepFor });
         const acknowledged = await runWithFaults(cluster);
         assertGreater(acknowledged.length, 0, `seed ${seed}`);
         const leader = cluster.leader();
@@ -96,7 +96,7 @@ describe("the example host", () => {
 });
 
 /** Returns the commands that were acknowledged. */
-async function runWithFaults(cluster: ExampleCluster): Promise<readonly string[]> {
+async function runWithFaults(cluster: HandwrittenCluster): Promise<readonly string[]> {
   const below = (limit: number): number => Math.floor(cluster.random.next() * limit);
   const acknowledged: string[] = [];
   cluster.start(4);
@@ -118,10 +118,10 @@ async function runWithFaults(cluster: ExampleCluster): Promise<readonly string[]
   return acknowledged;
 }
 
-describe("a membership change in the example host", () => {
+describe("a membership change in the handwritten host", () => {
   it("survives the loss of the leader and of the removed node at the moment of its confirmation", async () => {
     for (let seed = 1; seed <= times(100, 5); seed++) {
-      const cluster = new ExampleCluster([1, 2, 3, 4], { seed });
+      const cluster = new HandwrittenCluster([1, 2, 3, 4], { seed });
       const leader = await cluster.elect(1);
       assertEquals(await cluster.until(leader.propose(change("removeNode", 4))), "OK");
       // The others restart too, so only what they have stored counts.
@@ -133,13 +133,13 @@ describe("a membership change in the example host", () => {
   });
 
   it("succeeds without waiting if the leader removes itself", async () => {
-    const cluster = new ExampleCluster([1, 2, 3]);
+    const cluster = new HandwrittenCluster([1, 2, 3]);
     const leader = await cluster.elect(1);
     assertEquals(await cluster.until(leader.propose(change("removeNode", 1))), "OK");
   });
 
   it("succeeds as soon as the leader steps down, if the new members have no quorum", async () => {
-    const cluster = new ExampleCluster([1]);
+    const cluster = new HandwrittenCluster([1]);
     const leader = await cluster.elect(1);
     const outcome = leader.propose(change("addNode", 2));
     assertEquals(await cluster.until(outcome), undefined);
@@ -148,7 +148,7 @@ describe("a membership change in the example host", () => {
   });
 
   it("succeeds at its first deadline, if the leader stays but commits nothing more", async () => {
-    const cluster = new ExampleCluster([1]);
+    const cluster = new HandwrittenCluster([1]);
     const leader = await cluster.elect(1);
     const outcome = leader.propose(change("addNode", 2));
     for (let i = 0; i < 30; i++) leader.tick(0); // the write of the change is slow
