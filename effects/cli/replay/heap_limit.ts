@@ -19,7 +19,9 @@ const MAX_USED_SHARE = 0.85;
 /** Garbage is collected once memory has grown by this much, or by the size of the live objects if that is more. */
 const MIN_GROWTH_BYTES = 32 * MIB;
 
-/** Returns a function to call regularly while a log is read or checked. It throws a {@linkcode BadInput}. */
+export class HeapFull extends BadInput {}
+
+/** Returns a function to call regularly while a log is read or checked. It throws a {@linkcode HeapFull}. */
 export function heapGuard(): () => void {
   let collect: (() => void) | undefined;
   let youngBytes: number | undefined;
@@ -61,8 +63,8 @@ function oldBytes(): number {
   return spaces.reduce((sum, space) => sum + space.space_used_size, 0);
 }
 
-function tooLarge(mib: number): BadInput {
-  return new BadInput(
+function tooLarge(mib: number): HeapFull {
+  return new HeapFull(
     `The log does not fit into the JavaScript heap of ${mib} MiB. Pass a shorter one, such as its first lines, or ` +
       `raise the limit with DENO_V8_FLAGS=--max-old-space-size=${2 * mib}. ` +
       '"Speed" in docs/reference/message-logs.md says what takes memory.',

@@ -6,9 +6,11 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../replay/common/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
+import type { LogStory } from "../../replay/message_log/check_log.ts";
+import { describeJoining } from "../../replay/message_log/report.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
-import { type FoundRecording, joiningOf } from "../../replay/open/read_recordings.ts";
+import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import { Disagreement, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
 import { type Reducer, type Run, RunCollector } from "../../replay/recording/run.ts";
 import { buildTimeline, buildTimelines, hasInferredStates } from "../../replay/timeline/build_timeline.ts";
@@ -42,9 +44,12 @@ export function openInput(
           openFound(found, { verify, count, checkMemory: heapGuard(), maxLineChars: maxLineChars() })),
         TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
         TE.tapIO((recordings) => () =>
-          describeInput(found, recordings).forEach((line) =>
-            output.err(`note: ${line}`)
-          )
+          describeInput(
+            found,
+            recordings.flatMap(({ story }) =>
+              story ?? []
+            ),
+          ).forEach((line) => output.err(`note: ${line}`))
         ),
         TE.map((recordings) => new CommandInput(found, recordings, output)),
       )
@@ -53,10 +58,11 @@ export function openInput(
 }
 
 /** Says which files were joined, and which files or steps are left out. */
-function describeInput(found: readonly FoundRecording[], recordings: readonly OpenRecording[]): readonly string[] {
+export function describeInput(found: readonly FoundRecording[], stories: readonly LogStory[]): readonly string[] {
   const skipped = found.flatMap(({ skipped = [] }) => skipped).filter(({ mayHoldMessages }) => mayHoldMessages);
-  const losses = new Set(recordings.flatMap(({ story }) => story?.losses ?? []));
-  return [...joiningOf(recordings), ...describeSkipped(skipped), ...losses];
+  const losses = new Set(stories.flatMap(({ losses }) => losses));
+  const joinings = new Set(stories.map(({ joining }) => joining));
+  return [...describeJoining([...joinings]), ...describeSkipped(skipped), ...losses];
 }
 
 /** Runs `read` under a progress bar that follows the bytes read from `found`. */

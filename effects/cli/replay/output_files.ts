@@ -6,6 +6,8 @@ import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
+type Inputs = readonly Pick<OpenRecording, "files">[];
+
 /** Creates a directory and its parents. */
 export function makeDirectory(path: string): TaskEither<Problem, void> {
   return TE.tryCatch(() => Deno.mkdir(path, { recursive: true }), (error) => {
@@ -19,7 +21,7 @@ export function makeDirectory(path: string): TaskEither<Problem, void> {
 }
 
 /** Creates the parent directory of `path`. Fails if `path` is a directory or one of the input `recordings`. */
-export function prepareOutputPath(path: string, recordings: readonly OpenRecording[] = []): TaskEither<Problem, void> {
+export function prepareOutputPath(path: string, recordings: Inputs = []): TaskEither<Problem, void> {
   const cut = path.lastIndexOf("/");
   return pipe(
     TE.fromTask(() => isDirectory(path)),
@@ -52,7 +54,7 @@ async function isOneOf(path: string, files: readonly string[]): Promise<boolean>
 export function writeFile(
   path: string,
   lines: readonly string[],
-  recordings: readonly OpenRecording[] = [],
+  recordings: Inputs = [],
 ): TaskEither<Problem, void> {
   return pipe(
     prepareOutputPath(path, recordings),

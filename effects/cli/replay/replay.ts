@@ -25,7 +25,8 @@ import {
   type NotableEvent,
 } from "../../replay/message_log/log_summary.ts";
 import type { Joining } from "../../replay/message_log/check_log.ts";
-import { type LogSource, MAX_PAYLOAD_BYTES, replayLogs as replayFiles } from "../../replay/message_log/read_log.ts";
+import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
+import type { HooksFor } from "../../replay/message_log/replay_files.ts";
 import {
   describeJoining,
   describeReport,
@@ -33,20 +34,19 @@ import {
   type LogReport,
 } from "../../replay/message_log/report.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
-import { type OpenRecording, openRecordings, sizeOf } from "../../replay/open/open_recordings.ts";
+import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording, SkippedFile } from "../../replay/open/read_recordings.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { addSummary, emptySummary, type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { readLines } from "../../runtime/input/reader.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import { listInWords, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
-import { heapGuard, maxLineChars } from "./heap_limit.ts";
+import { checkLogFiles } from "./check_log_files.ts";
 import { remainingBytes } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ReplayOptions } from "./options.ts";
@@ -271,8 +271,7 @@ function replayLogs(
 ): TaskEither<Problem, ExitCode> {
   const began = performance.now();
   return pipe(
-    attempt(() => sizeOf({ name: "", format: "log", files })),
-    TE.flatMap((bytes) => withProgress(output, 2 * bytes, (bar) => attempt(() => foldFiles(files, step, bar)))),
+    attempt(() => foldFiles(files, step, output)),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const total = emptySummary();
@@ -319,60 +318,25 @@ function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
   };
 }
 
-/** The number of checked lines between two updates of the progress bar. */
-const LINES_PER_UPDATE = 4_096;
-
-/** Each byte counts twice in `bar`: when it is read, and when its line is merged and checked. */
 async function foldFiles(
   files: readonly string[],
   step: Reducer | undefined,
-  bar: Progress,
+  output: Output,
 ): Promise<readonly FoldedLog[]> {
-  const counts = files.map(() => ({ bytes: 0, lines: 0 }));
-  const total = { bytes: 0, lines: 0 };
-  let [checkedLines, latestLine, mergedLines] = [0, 0, 0];
-  const checkMemory = heapGuard();
-  const showProgress = (): void => {
-    checkMemory();
-    const share = (checkedLines + mergedLines) / (total.lines || 1) / (mergedLines > 0 ? 2 : 1);
-    bar.show(Math.round(total.bytes * (1 + Math.min(1, share))), total.lines);
-  };
-  const onProgress = (merged: number): void => {
-    mergedLines += merged;
-    showProgress();
-  };
-  await bar.ready();
-  const sources = files.map((name, i): LogSource => ({
-    name,
-    maxLineChars: maxLineChars(),
-    async *open(options) {
-      const count = { bytes: 0, lines: 0 };
-      for await (const lines of readLines(name, count, options)) {
-        yield lines;
-        // A file is read several times, but only its longest pass counts.
-        count.lines += lines.length;
-        if (count.lines <= counts[i].lines) continue;
-        total.bytes += count.bytes - counts[i].bytes;
-        total.lines += count.lines - counts[i].lines;
-        counts[i] = { ...count };
-      }
-    },
-  }));
   // Another reducer may read the commands.
   const maxPayloadBytes = step === undefined ? MAX_PAYLOAD_BYTES : Infinity;
   const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
-  const logs = await replayFiles(sources, (lines) => {
+  const hooksFor: HooksFor = (lines) => {
     const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
     return {
       onEvent: (event, steps, isExact) => {
-        if (event.line !== latestLine && ++checkedLines % LINES_PER_UPDATE === 0) showProgress();
-        latestLine = event.line;
         story.begin(event);
         if (steps.length > 0) active.add(event.node);
         for (const step of steps) story.take(step, isExact);
       },
     };
-  }, { step, onProgress, maxPayloadBytes });
+  };
+  const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes })());
   return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, losses, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration

@@ -9,6 +9,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { step as coreStep } from "../../../core/step.ts";
 import type { Check } from "../../replay/checks/check.ts";
+import { findRecordings } from "../../replay/open/find_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
@@ -66,8 +67,8 @@ function shrinkToFindings(options: ShrinkOptions, output: Output): TaskEither<Pr
   }
   return pipe(
     TE.fromEither(checkOutputPath(out, [])),
-    TE.flatMap(() => openInput(files, output, { run, verify: false })),
-    TE.flatMap((input) => shrinkLog(input, options, output)),
+    TE.flatMap(() => findRecordings(files, run)),
+    TE.flatMap((found) => shrinkLog(found, options, output)),
   );
 }
 

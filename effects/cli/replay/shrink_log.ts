@@ -3,19 +3,17 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { describeMessage, many, position, roleInWords } from "../../replay/common/describe.ts";
 import { isFromPeer } from "../../replay/common/message_origin.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
-import { type LogFile, shrinkToExcerpt } from "../../replay/edit/excerpt.ts";
+import { type ExcerptContext, type LogFile, shrinkToExcerpt } from "../../replay/edit/excerpt.ts";
 import { Tries } from "../../replay/edit/minimize.ts";
 import { eventsOfLog, type RunEvent } from "../../replay/edit/run_events.ts";
 import { shrinkByPlaying } from "../../replay/edit/scenario/keep_finding.ts";
 import { type Target, targetOf } from "../../replay/edit/target.ts";
 import type { Findings } from "../../replay/message_log/findings.ts";
 import { isEmpty } from "../../replay/message_log/join/process_log.ts";
-import { MAX_LINE_CHARS } from "../../replay/message_log/log_event.ts";
 import { foldLine } from "../../replay/message_log/log_summary.ts";
 import { replayLogs } from "../../replay/message_log/read_log.ts";
 import { describeReport } from "../../replay/message_log/report.ts";
-import { findingsBehind } from "../../replay/message_log/translate.ts";
-import { readFileLines } from "../../replay/open/log_files.ts";
+import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import { COMPLETE_LOG_RULES } from "../../replay/checks/safety/rules.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
@@ -23,7 +21,9 @@ import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import { isPeerType } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";
 import type { Output } from "../terminal/output.ts";
-import { type CommandInput, NotFound } from "./input.ts";
+import { type CheckedFiles, checkLogFiles } from "./check_log_files.ts";
+import { HeapFull, heapGuard } from "./heap_limit.ts";
+import { describeInput, NotFound } from "./input.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
 import { withTries } from "./shrink_progress.ts";
@@ -35,35 +35,35 @@ const GUIDE = "docs/guides/replay.md";
 
 /** Returns the output lines. */
 export function shrinkLog(
-  input: CommandInput,
+  found: readonly FoundRecording[],
   options: ShrinkOptions,
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
   const { json } = options;
   const out = options.out.replace(/\.(jsonl|log)$/, "");
   return attempt(async () => {
-    const target = chooseTarget(findingsBehind(input.recordings));
+    const { logs, sources } = await readLogs(found, output);
+    const target = chooseTarget(logs.map(({ findings }) => findings));
     const { findings } = target;
     const extension = findings.log.format === "raftfold" && findings.log.native !== null ? "jsonl" : "log";
+    const nameOf = (i: number, count: number): string => `${out}${count > 1 ? `-${i + 1}` : ""}.${extension}`;
+    const saved = logs.flatMap((log) => log.findings === findings ? log.saved : []);
+    const context = { saved, sources, nameOf, checkMemory: heapGuard() };
     // Validate the output path first, so that a long search is not wasted.
-    orThrow(await prepareOutputPath(`${out}.${extension}`, input.recordings)());
-    const { isExcerpt, shrunk, tries } = orThrow(
+    orThrow(await prepareOutputPath(nameOf(0, 1), found)());
+    const { excerptBecause, files, tries } = orThrow(
       await withTries(
         output,
         options.tries,
-        (tried) => attempt(() => search(target, new Tries({ tries: options.tries, tried }))),
+        (tried) => attempt(() => search(target, context, new Tries({ tries: options.tries, tried }))),
       )(),
     );
-    const files = shrunk.map(({ lines }, i) => ({
-      lines,
-      name: `${out}${shrunk.length > 1 ? `-${i + 1}` : ""}.${extension}`,
-    }));
-    for (const { lines, name } of files) orThrow(await writeFile(name, lines, input.recordings)());
+    for (const { lines, name } of files) orThrow(await writeFile(name, lines, found)());
 
     const [result] = await replayLogs(files.map(({ lines, name }) => ({ name, open: () => [lines] })));
     const { report } = result;
     const lines = files.reduce((sum, file) => sum + file.lines.length, 0);
-    const story = isExcerpt ? quote(files) : tell(result.findings);
+    const story = excerptBecause === null ? tell(result.findings) : quote(files);
     const { test, text: advice } = adviceOn(target, files[0].name);
     const names = files.map(({ name }) => name);
     if (json) {
@@ -76,7 +76,7 @@ export function shrinkLog(
         many(tries.count, "try", "tries")
       }.`,
       ...tries.over ? ["That is the limit of tries, so this is the best result so far. --tries raises the limit."] : [],
-      ...isExcerpt ? describeExcerpt(target) : [],
+      ...excerptBecause === null ? [] : describeExcerpt(target, excerptBecause),
       ...story.slice(0, MAX_TOLD_LINES).map((text) => `  ${text}`),
       ...story.length > MAX_TOLD_LINES ? [`  … and ${many(story.length - MAX_TOLD_LINES, "more line")}`] : [],
       "",
@@ -87,14 +87,23 @@ export function shrinkLog(
   });
 }
 
-/** The first log with a violation, or else with a hint about its host. */
-function chooseTarget(logs: readonly Findings[]): Target {
-  if (logs.length === 0) {
+async function readLogs(found: readonly FoundRecording[], output: Output): Promise<CheckedFiles> {
+  const files = found.flatMap(({ files, format }) => format === "log" ? files : []);
+  if (files.length === 0) {
     throw new BadInput(
       "Pass a property with --check, or another reducer version with --with. Only message logs need neither. " +
         "To shrink a safety violation in recordings, convert them with export --to log.",
     );
   }
+  // The result must have the real commands. They are kept outside the heap.
+  const options = { hooksFor: () => ({ test: found[0].run }), maxPayloadBytes: Infinity };
+  const checked = orThrow(await checkLogFiles(files, output, options)());
+  for (const line of describeInput(found, checked.logs.map(({ story }) => story))) output.err(`note: ${line}`);
+  return checked;
+}
+
+/** The first log with a violation, or else with a hint about its host. */
+function chooseTarget(logs: readonly Findings[]): Target {
   const targets = logs.flatMap((findings) => targetOf(findings) ?? []);
   const target = targets.find(({ violation }) => violation !== null) ?? targets.at(0);
   if (target !== undefined) return target;
@@ -110,29 +119,35 @@ function chooseTarget(logs: readonly Findings[]): Target {
 }
 
 interface SearchResult {
-  readonly shrunk: readonly Pick<LogFile, "lines">[];
-  /** Whether it consists of lines of the original. */
-  readonly isExcerpt: boolean;
+  readonly files: readonly LogFile[];
+  /** Why it consists of lines of the original, as a clause. Null if it is a new run. */
+  readonly excerptBecause: string | null;
   readonly tries: Tries;
 }
 
-async function search(target: Target, tries: Tries): Promise<SearchResult> {
-  const lines = shrinkByPlaying(target, tries);
-  if (lines !== null) return { shrunk: [{ lines }], isExcerpt: false, tries };
-  const files: LogFile[] = [];
-  for (const name of target.findings.story.joining.files) {
-    const batches = await Array.fromAsync(readFileLines(name, { longest: MAX_LINE_CHARS }));
-    files.push({ name, lines: batches.flat() });
+async function search(target: Target, context: ExcerptContext, tries: Tries): Promise<SearchResult> {
+  let excerptBecause = "the reducer cannot repeat this run";
+  try {
+    const lines = shrinkByPlaying(target, tries, context.checkMemory);
+    if (lines !== null) return { files: [{ name: context.nameOf(0, 1), lines }], excerptBecause: null, tries };
+  } catch (error) {
+    if (!(error instanceof HeapFull)) throw error;
+    excerptBecause = "repeating this run needs a larger heap, which DENO_V8_FLAGS=--max-old-space-size=MIB sets";
   }
-  return { shrunk: await shrinkToExcerpt(target, files, tries), isExcerpt: true, tries };
+  const files = await shrinkToExcerpt(target, context, tries);
+  if (files !== null) return { files, excerptBecause, tries };
+  throw new NotFound(
+    "No plain log with the same findings was found. They depend on how these files were saved, such as where they " +
+      "may have lost lines. replay quotes the lines that prove them.",
+  );
 }
 
 // ---- The story ----
 
-function describeExcerpt({ violation }: Target): readonly string[] {
+function describeExcerpt({ violation }: Target, reason: string): readonly string[] {
   const arguesFromAbsence = violation !== null && COMPLETE_LOG_RULES.includes(violation.rule);
   return [
-    "They are lines of the original, because the reducer cannot repeat this run." +
+    `They are lines of the original, because ${reason}.` +
     (arguesFromAbsence ? " Only the whole log proves that the missing messages were never received." : ""),
   ];
 }

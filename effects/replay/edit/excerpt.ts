@@ -5,22 +5,38 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { attempt } from "../../runtime/problem.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
 import { isFromPeer } from "../common/message_origin.ts";
+import { detached } from "../message_log/log_event.ts";
 import { RECORDED_HEADER } from "../message_log/native/log_line.ts";
 import { replayLogs } from "../message_log/read_log.ts";
+import { asCollectedLine, asPlainLine } from "../message_log/saved/save_line.ts";
+import type { SavedLine } from "../message_log/saved/saved_line.ts";
+import { type LogSource, runPasses, type SavedLog } from "../message_log/saved/saved_log.ts";
 import { partsOf, type Tries } from "./minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
 import { scenarioOf, wasSent } from "./scenario/scenario.ts";
-import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "./target.ts";
+import { beginsAlike, citedLines, countNewKinds, type Target, targetOf, withoutNewKinds } from "./target.ts";
 
 export interface LogFile {
   readonly name: string;
   readonly lines: readonly string[];
 }
 
+export interface ExcerptContext {
+  /** The logs that have the target, and the files from which they were read. */
+  readonly saved: readonly SavedLog[];
+  readonly sources: readonly LogSource[];
+  /** The name of the result's file `i` of `count`. Names decide how files are joined, so each attempt has them too. */
+  readonly nameOf: (i: number, count: number) => string;
+  /** Throws if too little memory is left. */
+  readonly checkMemory: () => void;
+}
+
+/** A line as the readers get it. It may have been saved as several lines, or as a part of one. */
 interface Line {
-  readonly file: string;
+  readonly log: SavedLog;
+  /** Its position among the lines of its log, from 1. */
   readonly number: number;
-  readonly text: string;
+  readonly saved: SavedLine;
 }
 
 /** An attempt counts once per this number of lines, so that the limit of tries also limits the time. */
@@ -30,69 +46,172 @@ const LINES_PER_TRY = 100;
 const WINDOWS = [0, 8, 64, 512, 4_096];
 
 /**
- * Returns the fewest lines of `files` that have the target's findings. They form one file, unless the findings depend on
- * which node has written which line.
+ * Returns the fewest lines that have the target's findings. They form one file, unless the findings depend on which node
+ * has written which line. Null if no plain file has the findings, which can happen if the logs have lost lines.
  */
 export async function shrinkToExcerpt(
   target: Target,
-  files: readonly LogFile[],
+  context: ExcerptContext,
   tries: Tries,
-): Promise<readonly LogFile[]> {
-  const all = files.flatMap(({ lines, name }) => lines.map((text, i): Line => ({ file: name, number: i + 1, text })));
-  const places = citedLines(target).map(target.findings.story.locate);
-  const isWithin = (window: number, { file, number }: Line): boolean =>
-    places.some((place) => place.file === file && number <= place.line && number >= place.line - window);
-  // A violation that argues from a missing message could otherwise be replaced by one that a removal has made.
-  const quoted = new Set(all.filter((line) => isWithin(0, line)));
-  const unsent = countUnsent(target);
-  // Without its header, a file would be checked only in part, and could not be appended to another.
-  const beginsWithHeader = ({ lines }: LogFile): boolean => RECORDED_HEADER.test(lines[0] ?? "");
-  const recorded = new Set(files.filter(beginsWithHeader).map(({ name }) => name));
-  let best: readonly Line[] = all;
-  const isEnough = async (lines: readonly Line[]): Promise<boolean> => {
-    if (tries.over || lines.length >= best.length) return false;
-    if (filesOf(lines).some((file) => recorded.has(file.name) && !beginsWithHeader(file))) return false;
-    tries.take(best.length, Math.ceil(lines.length / LINES_PER_TRY));
-    if (!await hasFindings(target, unsent, filesOf(lines))) return false;
-    best = lines;
-    return true;
-  };
-
-  const ends = new Map(places.toSorted((a, b) => a.line - b.line).map(({ file, line }) => [file, line]));
-  for (const window of WINDOWS) {
-    if (await isEnough(all.filter((line) => line.number <= window || isWithin(window, line)))) break;
+): Promise<readonly LogFile[] | null> {
+  const exact = new ExcerptSearch(target, context, tries, false);
+  // Where lines may be lost, a rule is skipped. A plain file breaks that rule until enough of its lines are left out.
+  for (const search of [exact, new ExcerptSearch(target, context, tries, true)]) {
+    const start = await search.findStart();
+    if (start !== null) return await exact.simplestForm(await search.minimize(start));
   }
-  await isEnough(best.filter(({ file, number }) => number <= (ends.get(file) ?? Infinity)));
-  for (let before = Infinity; best.length < before;) {
-    before = best.length;
-    const parts = partsOf(best.filter((line) => !quoted.has(line)));
-    for (let next = parts.next(); !next.done && !tries.over;) {
-      const kept = new Set(next.value);
-      next = parts.next(await isEnough(best.filter((line) => kept.has(line) || quoted.has(line))) ? next.value : null);
+  return null;
+}
+
+/** Lines that have the findings, and those of them that must stay. */
+interface Start {
+  readonly lines: readonly Line[];
+  readonly quoted: ReadonlySet<Line>;
+}
+
+class ExcerptSearch {
+  /** The logs that begin with the header of `recordLog`. */
+  readonly #recorded = new Set<SavedLog>();
+  #unsentInTarget: number | undefined;
+
+  constructor(
+    readonly target: Target,
+    readonly context: ExcerptContext,
+    readonly tries: Tries,
+    readonly ignoresOtherKinds: boolean,
+  ) {}
+
+  /** Reads more and more of the logs, because all their text may not fit into memory. */
+  async findStart(): Promise<Start | null> {
+    const places = citedLines(this.target).map(this.target.findings.story.locate);
+    const isCited = ({ log, saved }: Line): boolean => {
+      const { file, line } = log.locate(saved.line);
+      return places.some((place) => place.line === line && place.file === file);
+    };
+    const cited = await this.#read(isCited);
+    // The elements of an array can share a place, so a place is a range of lines.
+    const ranges = [...groupBy(cited, placeOf).values()].map((own) => ({ ...own[0], end: own[own.length - 1].number }));
+    const isWithin = (window: number) => ({ log, number }: Line): boolean =>
+      number <= window || ranges.some((one) => one.log === log && number >= one.number - window && number <= one.end);
+    const ends = new Map(ranges.map(({ end, log }) => [log, end]));
+    const isBeforeEnd = ({ log, number }: Line): boolean => number <= (ends.get(log) ?? Infinity);
+    let previous = 0;
+    for (const isWanted of [...WINDOWS.map(isWithin), isBeforeEnd, () => true]) {
+      const lines = await this.#read(isWanted);
+      if (lines.length === previous) continue;
+      previous = lines.length;
+      if (!await this.#isEnough(lines, lines.length)) continue;
+      const shorter = lines.filter(isBeforeEnd);
+      const isEnough = shorter.length < lines.length && await this.#isEnough(shorter, lines.length);
+      return await this.#withQuoted(isEnough ? shorter : lines, isCited);
     }
+    return null;
   }
-  const joined = [{ name: files[0].name, lines: best.map(({ text }) => text) }];
-  return filesOf(best).length === 1 || await hasFindings(target, unsent, joined) ? joined : filesOf(best);
+
+  async minimize({ lines, quoted }: Start): Promise<readonly Line[]> {
+    let best = lines;
+    for (let before = Infinity; best.length < before;) {
+      before = best.length;
+      const parts = partsOf(best.filter((line) => !quoted.has(line)));
+      for (let next = parts.next(); !next.done && !this.tries.over;) {
+        const kept = new Set(next.value);
+        const fewer = best.filter((line) => kept.has(line) || quoted.has(line));
+        const isEnough = fewer.length < best.length && await this.#isEnough(fewer, best.length);
+        if (isEnough) best = fewer;
+        next = parts.next(isEnough ? next.value : null);
+      }
+    }
+    return best;
+  }
+
+  /** One file without the records of collectors, as far as the findings allow it. */
+  async simplestForm(lines: readonly Line[]): Promise<readonly LogFile[] | null> {
+    const bySource = [...groupBy(lines, ({ log, saved }) => `${log.index} ${saved.source}`).values()];
+    const plain = [[lines], [bySource.flat()], byLog(lines)].map((parts) => this.#filesOf(parts, asPlainLine));
+    for (const files of [...plain, this.#filesOf(byLog(lines))]) if (await this.#targetIn(files) !== null) return files;
+    return null;
+  }
+
+  /** A violation that argues from a missing message could otherwise be replaced by one that a removal has made. */
+  async #withQuoted(lines: readonly Line[], isCited: (line: Line) => boolean): Promise<Start> {
+    const parts = byLog(lines);
+    const files = this.#filesOf(parts);
+    const found = await this.#targetIn(files);
+    const places = found === null ? [] : citedLines(found).map(found.findings.story.locate);
+    const proof = new Set(
+      places.map(({ file, line }) => parts[files.findIndex(({ name }) => name === file)][line - 1]),
+    );
+    const quoted = [...groupBy(lines.filter(isCited), placeOf).values()]
+      .flatMap((own) => own.length === 1 ? own : own.filter((line) => proof.has(line)));
+    return { lines, quoted: new Set(quoted) };
+  }
+
+  async #read(isWanted: (line: Line) => boolean): Promise<readonly Line[]> {
+    const { checkMemory, saved: logs, sources } = this.context;
+    const lines: Line[] = [];
+    for (const log of logs) {
+      let number = 0;
+      const passes = log.read((saved) => {
+        if (saved.interruption !== undefined) return true;
+        const line = { log, number: ++number, saved };
+        if (number === 1 && isHeader(line)) this.#recorded.add(log);
+        if (isWanted(line)) lines.push({ ...line, saved: { ...saved, text: detached(saved.text) } });
+        return true;
+      });
+      await runPasses(passes, sources, checkMemory);
+    }
+    return lines;
+  }
+
+  /** `bestLength` is the size of the best result so far. */
+  async #isEnough(lines: readonly Line[], bestLength: number): Promise<boolean> {
+    const parts = byLog(lines);
+    // Without its header, a file would be checked only in part, and could not be appended to another.
+    if (parts.some(([first]) => this.#recorded.has(first.log) && !isHeader(first))) return false;
+    if (!this.tries.over) this.tries.take(bestLength, Math.ceil(lines.length / LINES_PER_TRY));
+    return await this.#targetIn(this.#filesOf(parts)) !== null;
+  }
+
+  #filesOf(parts: readonly (readonly Line[])[], write = asCollectedLine): readonly LogFile[] {
+    return parts.map((own, i) => ({
+      name: this.context.nameOf(i, parts.length),
+      lines: own.map(({ saved }) => write(saved)),
+    }));
+  }
+
+  /** Null unless the files have the findings of the original. */
+  async #targetIn(files: readonly LogFile[]): Promise<Target | null> {
+    const { target } = this;
+    const sources = files.map(({ lines, name }) => ({ name, open: () => [lines] }));
+    const options = { maxPayloadBytes: Infinity };
+    const logs = await attempt(() => replayLogs(sources, () => ({ defersCauses: true }), options))();
+    if (E.isLeft(logs) || logs.right.length !== 1) return null;
+    const [{ findings }] = logs.right;
+    const found = targetOf(this.ignoresOtherKinds ? withoutNewKinds(target, findings) : findings);
+    if (found === null || !beginsAlike(target, found) || countNewKinds(target, found) > 0) return null;
+    if (wordsOf(found) !== wordsOf(target)) return null;
+    const unsent = this.#countUnsent(found);
+    return unsent === 0 || unsent <= (this.#unsentInTarget ??= this.#countUnsent(target)) ? found : null;
+  }
+
+  /** The deliveries in a recorded log that no step of it has sent. Other logs do not show what is sent. */
+  #countUnsent({ findings: { log: { native } }, group }: Target): number {
+    if (!native?.isRecorded) return 0;
+    const { actions } = scenarioOf(() => eventsOfLog(group.events, native.disk, this.context.checkMemory));
+    return actions.filter((one) => one.type === "input" ? isFromPeer(one.message) : !wasSent(one)).length;
+  }
 }
 
-function filesOf(lines: readonly Line[]): readonly LogFile[] {
-  return [...groupBy(lines, ({ file }) => file)].map(([name, own]) => ({ name, lines: own.map(({ text }) => text) }));
+function byLog(lines: readonly Line[]): readonly (readonly Line[])[] {
+  return [...groupBy(lines, ({ log }) => log).values()];
 }
 
-/** `unsent` is the result of `countUnsent` for the target. */
-async function hasFindings(target: Target, unsent: number, files: readonly LogFile[]): Promise<boolean> {
-  const sources = files.map(({ lines, name }) => ({ name, open: () => [lines] }));
-  const logs = await attempt(() => replayLogs(sources, () => ({ defersCauses: true })))();
-  const found = E.isRight(logs) && logs.right.length === 1 ? targetOf(logs.right[0].findings) : null;
-  return found !== null && beginsAlike(target, found) && countNewKinds(target, found) === 0 &&
-    wordsOf(found) === wordsOf(target) && countUnsent(found) <= unsent;
+function isHeader({ saved }: Line): boolean {
+  return RECORDED_HEADER.test(saved.text);
 }
 
-/** The deliveries in a recorded log that no step of it has sent. Other logs do not show what is sent. */
-function countUnsent({ findings: { log: { native } }, group }: Target): number {
-  if (!native?.isRecorded) return 0;
-  const { actions } = scenarioOf(() => eventsOfLog(group.events, native.disk));
-  return actions.filter((one) => one.type === "input" ? isFromPeer(one.message) : !wasSent(one)).length;
+function placeOf({ log, saved }: Line): string {
+  return log.describe(saved.line);
 }
 
 function wordsOf({ findings, hint, violation }: Target): string {

@@ -71,11 +71,15 @@ export function kindOfRun(previous: TimelineRun | undefined, { run }: TimelineRu
   return previous === undefined ? "start" : previous.end === "gap" && previous.run === run ? "jump" : "restart";
 }
 
-/** The events of a native message log. */
-export function* eventsOfLog(events: Events, disk: DiskMode): Generator<RunEvent> {
+export const EVENTS_PER_CHECK = 1_024;
+
+/** The events of a native message log. `checkMemory` is called regularly, for callers that keep them. */
+export function* eventsOfLog(events: Events, disk: DiskMode, checkMemory?: () => void): Generator<RunEvent> {
   const fold = new LogFold(disk);
   const stepped = new Set<NodeId>();
+  let count = 0;
   for (const event of events) {
+    if (++count % EVENTS_PER_CHECK === 0) checkMemory?.();
     const { at, happened, line, node } = event;
     if ("applied" in happened) yield { type: "applied", line, at, applied: happened.applied };
     if ("state" in happened) {

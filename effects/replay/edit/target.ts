@@ -45,8 +45,13 @@ export function beginsAlike(a: Target, b: Target): boolean {
 }
 
 /** The number of violations and hints in `edited` of whose kind the original has none. */
-export function countNewKinds({ findings: original }: Target, { findings: edited }: Target): number {
-  const violations = edited.violations.filter(({ rule }) => !original.violations.some((one) => one.rule === rule));
-  const hints = edited.hints.filter(({ kind }) => !original.hints.some((one) => one.kind === kind));
-  return violations.length + hints.length;
+export function countNewKinds(original: Target, { findings: edited }: Target): number {
+  const { hints, violations } = withoutNewKinds(original, edited);
+  return edited.violations.length - violations.length + edited.hints.length - hints.length;
+}
+
+export function withoutNewKinds({ findings: original }: Target, edited: Findings): Findings {
+  const violations = edited.violations.filter(({ rule }) => original.violations.some((one) => one.rule === rule));
+  const hints = edited.hints.filter(({ kind }) => original.hints.some((one) => one.kind === kind));
+  return { ...edited, violations, hints };
 }

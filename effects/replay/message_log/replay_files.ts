@@ -35,6 +35,8 @@ export interface ReplayedLog {
   readonly findings: Findings;
   readonly report: LogReport;
   readonly story: LogStory;
+  /** The logs whose lines were checked. */
+  readonly saved: readonly SavedLog[];
   /** Whether the log is a native one that a program wrote. */
   readonly isRecorded: boolean;
   /** Whether applied commands were ignored, because their index seems to come before their node. */
@@ -190,6 +192,7 @@ export function* replayFiles(
     findings,
     report,
     story,
+    saved: [...logs.values()],
     hasSwappedStatements,
     isRecorded: native?.isRecorded ?? false,
     nodes: checked.nodes,

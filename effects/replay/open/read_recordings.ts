@@ -5,7 +5,7 @@ import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import type { LogStory } from "../message_log/check_log.ts";
 import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
-import { describeJoining, type LogReport } from "../message_log/report.ts";
+import type { LogReport } from "../message_log/report.ts";
 import { translateLogs } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../recording/reader.ts";
@@ -128,11 +128,6 @@ export function foreignLogOf(
 /** The reports of the message logs that `recordings` come from. */
 export function reportsOf(recordings: readonly NodeRecording[]): readonly LogReport[] {
   return [...new Set(recordings.flatMap(({ report }) => report ?? []))];
-}
-
-/** Says which of the message logs that `recordings` come from were joined, and how to join the others. */
-export function joiningOf(recordings: readonly NodeRecording[]): readonly string[] {
-  return describeJoining([...new Set(recordings.flatMap(({ story }) => story?.joining ?? []))]);
 }
 
 /** Opens a file once per pass. Every pass restarts its byte count, so that progress never exceeds the file size. */

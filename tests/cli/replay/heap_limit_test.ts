@@ -1,7 +1,7 @@
 /** A log that would exhaust the heap is refused, and `replay` needs no heap for the lines of `recordLog`. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 import { ROOT } from "./command_line.ts";
 
@@ -27,4 +27,19 @@ landingTest("in a small heap, replay checks a long log, and explain says what to
   await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(50_000)}`);
   const inContainer = await run("explain", "--max-heap-size=128");
   assertEquals(inContainer.code, 0, inContainer.stderr);
+});
+
+releaseTest("in a small heap, shrink finds a mistake at either end of a long log", async () => {
+  const directory = tempDirectory();
+  const mistake = '{"node":1,"message":{"type":"Applied","index":5}}\n';
+  const others = '{"node":1,"message":{"type":"Unreachable","peer":2}}\n'.repeat(300_000);
+  for (const steps of [mistake + others, others + mistake]) {
+    await Deno.writeTextFile(`${directory}/long.jsonl`, `{"version":"1.7","nodes":[1,2,3],"disk":"logged"}\n${steps}`);
+    const { code, stderr, stdout } = await runProcess(Deno.execPath(), [
+      ...["run", "-RW", "--v8-flags=--max-old-space-size=64", `${ROOT}/effects/cli.ts`],
+      ...["shrink", `${directory}/long.jsonl`, "--json", "--out", `${directory}/small`],
+    ]);
+    assertEquals(code, 0, stderr);
+    assertEquals(JSON.parse(stdout).lines, 2);
+  }
 });

@@ -7,7 +7,7 @@ import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { PRINTERS, runOf } from "../foreign/printed_runs.ts";
 import { Processes } from "../message_log/processes.ts";
@@ -285,4 +285,32 @@ landingTest("another Raft's log keeps its verdict, or is called incomplete", asy
     counts.weakened += Number(isWeakened && saved.loss === null);
   }
   assertLessOrEqual(counts.weakened, counts.runs / 10, "a form that loses no line must rarely weaken the check");
+});
+
+releaseTest("shrink reduces a log in every form in which replay finds a fault", async () => {
+  const failures: string[] = [];
+  let count = 0;
+  for (const seed of SEEDS.slice(0, 160)) {
+    const random = randomFrom(seed);
+    const isForeign = seed % 2 === 0;
+    const texts = isForeign
+      ? [PRINTERS[oneOf(FOREIGN, random)].print(withSecondLeader(await runOf(random(40))))]
+      : [...filePerNode(recordRun(1 + random(400), oneOf(Object.values(MISTAKES), random))).values()]
+        .map((text) => text.trim().split("\n"));
+    const logs = new Map(texts.map((lines, i) => [isForeign ? 0 : i + 1, lines]));
+    const { files, forms, loss } = save(logs, ".log", random, isForeign ? FOREIGN_LOSSES : LOSSES);
+    const original = await replay(files);
+    if (original.findings.length === 0) continue;
+    count++;
+    const { out } = await run("shrink", original.folder, "--json", "--out", `${tempDirectory()}/small`);
+    const { error, files: names = [] } = JSON.parse(out);
+    const written: Lines[] = names.map((name: string) => Deno.readTextFileSync(name).trimEnd().split("\n"));
+    const { findings } = await replay(written.map((lines, i) => [`small-${i + 1}.log`, lines]));
+    const isAlike = findings.length > 0 && findings.every((one) => original.findings.includes(one));
+    const chars = written.flat().join().length;
+    if (isAlike && chars <= (isForeign ? 3_000 : 30_000)) continue;
+    failures.push(`seed ${seed}, ${forms}, ${loss}: ${error?.message ?? `${findings} in ${chars} characters`}`);
+  }
+  assertEquals(failures, []);
+  assertGreater(count, 10, "the faults must show in some runs");
 });

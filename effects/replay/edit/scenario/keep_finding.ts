@@ -7,8 +7,9 @@ import * as E from "fp-ts/lib/Either.js";
 import { step } from "../../../../core/step.ts";
 import { lineOf } from "../../message_log/hints/host_contract/host_check.ts";
 import { findingsIn } from "../../message_log/read_log.ts";
+import type { Reducer } from "../../recording/run.ts";
 import type { Tries } from "../minimize.ts";
-import { eventsOfLog, type RunEvent } from "../run_events.ts";
+import { EVENTS_PER_CHECK, eventsOfLog, type RunEvent } from "../run_events.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "../target.ts";
 import { type LogStyle, writeLog } from "../write_log.ts";
 import { circumstancesOf } from "./circumstances.ts";
@@ -19,22 +20,28 @@ import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_
  * Returns the lines of a small log with the target's findings. Null if the log cannot be played as a scenario, because it
  * is another implementation's, or lacks steps on which its findings depend.
  */
-export function shrinkByPlaying(target: Target, tries: Tries): readonly string[] | null {
+export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () => void): readonly string[] | null {
   const { findings: { log: { native } }, group, hint } = target;
   if (native === null) return null;
   const proof = [...hint === null ? [] : [lineOf(hint.finding)], ...citedLines(target)];
   const last = Math.max(...proof);
   const logged = group.events.slice(0, group.events.findLastIndex(({ line }) => line <= last) + 1);
-  const events = (): Iterable<RunEvent> => eventsOfLog(logged, native.disk);
+  const events = (): Iterable<RunEvent> => eventsOfLog(logged, native.disk, checkMemory);
   const scenario = scenarioOf(events);
   const judgeIn = judgesOf(target, events);
   // Times would show the removed steps as pauses.
   const style = { hasTimes: hint?.finding.mistake.kind === "no-ticks-for-long", mergesTicks: true };
   const sent = scenario.actions.filter(wasSent);
+  let steps = 0;
+  // An attempt keeps all its steps.
+  const reducer: Reducer = (node, message) => {
+    if (++steps % EVENTS_PER_CHECK === 0) checkMemory();
+    return step(node, message);
+  };
   // Unsent messages stay only if they are the host's mistake. Some proofs hold only for separate processes.
   for (const actions of sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent]) {
     for (const isByProcess of native.isJoined ? [false, true] : [false]) {
-      const options = { judge: judgeIn({ ...style, isByProcess }), reducer: step, tries };
+      const options = { judge: judgeIn({ ...style, isByProcess }), reducer, tries };
       const first = beginSearch({ ...scenario, actions }, proof, options);
       const verdict = first === null ? null : shrinkScenario(scenario, first, options).verdict;
       if (verdict?.flaws === 0) return verdict.lines;
