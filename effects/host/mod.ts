@@ -1,6 +1,11 @@
 /**
- * The boundaries of your own host around the reducer: a codec for what arrives from the network, a codec for what goes
- * to the disk, and the fold that recovers a node from it. All three are pure, and also run in browsers.
+ * The effects shell around the reducer. It needs no permission, and also runs in browsers.
+ *
+ * {@linkcode startHost} runs a node on your storage and your network, and {@linkcode checkStorage} tests that storage.
+ * `docs/guides/own-host.md` shows both.
+ *
+ * For a handwritten host, there are a codec for what arrives from the network ({@linkcode peerMessageFor}), a codec for
+ * what goes to the disk ({@linkcode Persist}), and the fold that recovers a node from it ({@linkcode foldPersists}):
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -18,9 +23,20 @@
  * assertEquals(E.isRight(restarted) && restarted.right[0].term, 1);
  * ```
  *
- * `docs/reference/reducer.md` has the contract for hosts, and `docs/guides/own-host.md` has a complete one.
+ * `docs/reference/reducer.md` has the contract for hosts.
  *
  * @module
  */
+export { startHost } from "./shell/start_host.ts";
+export type {
+  HostFailure,
+  HostLeader,
+  HostMachine,
+  HostOptions,
+  HostRequestOptions,
+  RunningHost,
+} from "./shell/api.ts";
+export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
+export { checkStorage } from "./storage/check_storage.ts";
 export { peerMessageFor, Persist } from "./codecs.ts";
 export { foldPersists } from "./fold_persists.ts";

@@ -8,6 +8,7 @@ import type * as t from "io-ts";
 import { containLogger } from "../logging/contain.ts";
 import type { Logger } from "../logging/logger.ts";
 import { errorLogger } from "../logging/writers.ts";
+import { formatValue } from "./format_value.ts";
 import { LOGGER } from "./types.ts";
 
 export interface OptionRow {
@@ -91,14 +92,4 @@ export function withDefaults<Options extends object>(options: Options, table: Op
 /** The logger for messages about `options`, whose own `logger` may be invalid. */
 export function loggerOf({ logger }: { readonly logger?: unknown }): Logger {
   return LOGGER.is(logger) ? containLogger(logger) : errorLogger;
-}
-
-/** A longer string may be a key or a token in the wrong place. */
-const MAX_QUOTED_LENGTH = 20;
-
-export function formatValue(value: unknown): string {
-  if (typeof value === "function") return "a function";
-  if (typeof value === "object" && value !== null) return Array.isArray(value) ? "an array" : "an object";
-  if (typeof value !== "string") return String(value);
-  return value.length > MAX_QUOTED_LENGTH ? "a string" : JSON.stringify(value);
 }

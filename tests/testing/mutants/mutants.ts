@@ -7,6 +7,7 @@ import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
 import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
+import { HOST } from "./list/host.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { PEERS } from "./list/peers.ts";
 import { REPLICATION } from "./list/replication.ts";
@@ -30,4 +31,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROCESSES,
   ...FORMING,
   ...VERSIONS,
+  ...HOST,
 ];

@@ -19,7 +19,8 @@ import type { Transport } from "../../transport/transport.ts";
 import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
 import type { StateMachine } from "./state_machine.ts";
-import { formatValue, type OptionTable, withDefaults } from "../../options/decode.ts";
+import { type OptionTable, withDefaults } from "../../options/decode.ts";
+import { formatValue } from "../../options/format_value.ts";
 import { NODE_SETTINGS } from "./option_table.ts";
 
 /**

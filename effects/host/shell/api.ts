@@ -1,0 +1,146 @@
+// The public types of `startHost`.
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { ConfigurationIds } from "../../../core/configuration.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Options } from "../../../core/options.ts";
+import type { Step } from "../../../core/step.ts";
+import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import type { Random } from "../../runtime/random/random.ts";
+import type { HostStorage } from "../storage/storage.ts";
+
+/** The options of `startHost`. An unknown option is refused. */
+export interface HostOptions<State = undefined, Command = never, Reply = never> {
+  /** The node's id, a positive integer. A node that has lost its storage needs a new one. */
+  readonly id: NodeId;
+  /** The cluster's first voters. Pass the same ids at every start, also to a node that joins later. */
+  readonly voters: readonly NodeId[];
+  /** The node's own storage. The host closes it. */
+  readonly storage: HostStorage;
+  /** Sends plain JSON to the `receive` of node `to`. If it throws or rejects, the message is lost, which is safe. */
+  readonly send: (to: NodeId, message: unknown) => unknown;
+  /** The state machine, which must be the same on all nodes. Default: none, so the host only elects a leader. */
+  readonly machine?: HostMachine<State, Command, Reply>;
+  /** Called whenever the host's `leader` changes, also when the host stops. If it throws, the host stops. */
+  readonly onLeaderChange?: (leader: Option<HostLeader>) => unknown;
+  /** The milliseconds between ticks. Without a leader, an election starts after 10 to 20 ticks. Default: 100. */
+  readonly tickMs?: number;
+  /** The number of entries between snapshots, or `Infinity`. Default: 10,000. */
+  readonly snapshotEvery?: number;
+  /**
+   * The reducer's options. Those that need leases, forwarding or reports of health are refused. By default, `preVote`,
+   * `checkQuorum` and `exchangeCommit` are on, and `maxSizePerMsg` is 100,000.
+   */
+  readonly raft?: Partial<Options>;
+  /** The timers. Tests pass a `SimulatedClock`. Default: those of the runtime. */
+  readonly clock?: Pick<Clock, "after">;
+  /** The randomness of election timeouts. Tests pass `seededRandom(seed)`. Default: `Math.random`. */
+  readonly random?: Pick<Random, "next">;
+  /** The reducer. To record a message log, pass the `step` of `recordLog`. */
+  readonly step?: (node: Node, message: Message) => Step;
+}
+
+/** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
+export interface HostMachine<State, Command, Reply> {
+  /** The state before the first command. Each host works on a copy. */
+  readonly initial: State;
+  /**
+   * Returns the next state and the reply. It must be synchronous and deterministic, and may update `state` in place. If
+   * it throws, every host stops at this entry, so report an invalid command in the reply.
+   */
+  readonly apply: (state: State, command: Command, index: number) => readonly [state: State, reply: Reply];
+  /** Converts commands for the log. Default: JSON, which refuses values such as a `Date` or `NaN`. */
+  readonly commandCodec?: Codec<Command>;
+  /** Converts the state for snapshots. Default: JSON, which refuses values such as a `Map`. */
+  readonly stateCodec?: Codec<State>;
+}
+
+/** The leader as one node sees it. It may already have been replaced. */
+export interface HostLeader {
+  /** The leader's id. */
+  readonly id: NodeId;
+  /** Each leader has a higher term than all earlier ones, so a resource can use the term as a fence. */
+  readonly term: number;
+}
+
+/** The options of one request. */
+export interface HostRequestOptions {
+  /** The milliseconds to wait, or `Infinity`. Default: five election timeouts, and at least 5,000. */
+  readonly timeoutMs?: number;
+  /** Ends the wait. It cannot withdraw an entry that is already in the log. */
+  readonly signal?: AbortSignal;
+}
+
+/** Why a request has no result. */
+export interface HostFailure {
+  /** The kind of failure. `docs/reference/start-host.md` explains each. */
+  readonly type:
+    | "NotLeader"
+    | "InvalidRequest"
+    | "Overloaded"
+    | "ChangeInProgress"
+    | "TransferInProgress"
+    | "TransferFailed"
+    | "Replaced"
+    | "Unknown"
+    | "Unconfirmed"
+    | "Timeout"
+    | "Aborted"
+    | "Stopped";
+  /** False if the request has had no effect and never will. If true, a retry may apply a command twice. */
+  readonly mayTakeEffect: boolean;
+  /** The leader, if this node knows one. */
+  readonly leader: Option<HostLeader>;
+  /** What happened, and what to do. */
+  readonly message: string;
+  /** For a `Timeout`, the last error of `send` while the request waited, if there was one. */
+  readonly cause?: unknown;
+}
+
+/** A running host. Its requests never reject, and only the leader proposes, reads, changes members and transfers. */
+export interface RunningHost<State = undefined, Command = never, Reply = never> {
+  /** The node's id. */
+  readonly id: NodeId;
+  /** The reducer's current, immutable state, with `role`, `term`, `applied` and `configuration`. */
+  readonly node: Node;
+  /** The machine's current state, which may lag behind the cluster. Do not modify it. */
+  readonly state: State;
+  /** The leader that this node knows. None once the host has stopped. */
+  readonly leader: Option<HostLeader>;
+  /**
+   * Resolves after `close`, and rejects if an error has stopped the host. Unless you handle that rejection, the runtime
+   * reports it as uncaught. In both cases, the storage has been closed.
+   */
+  readonly stopped: Promise<void>;
+  /** Handles a peer's message, and never throws. Returns false if the message is invalid or for another node. */
+  receive(message: unknown): boolean;
+  /** Waits until this node knows a leader. */
+  waitForLeader(options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
+  /** Replicates a command, and returns the machine's reply. */
+  propose(command: Command, options?: HostRequestOptions): Promise<Either<HostFailure, Reply>>;
+  /** Returns a state that includes every command that was acknowledged before the call. */
+  read(options?: HostRequestOptions): Promise<Either<HostFailure, State>>;
+  /**
+   * Makes all changes atomically, and returns the new members once it is safe to stop the removed nodes. `addVoters`
+   * also promotes learners, and `addLearners` also demotes voters. Repeating a change is harmless.
+   */
+  changeMembers(
+    changes: {
+      readonly addVoters?: readonly NodeId[];
+      readonly addLearners?: readonly NodeId[];
+      readonly remove?: readonly NodeId[];
+    },
+    options?: HostRequestOptions,
+  ): Promise<Either<HostFailure, ConfigurationIds>>;
+  /** Makes the voter `to` the leader. Meanwhile, proposals fail, for at most one election timeout. */
+  transferLeadership(to: NodeId, options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
+  /** Replaces the applied entries in this node's storage by a snapshot, and returns its index. */
+  takeSnapshot(options?: HostRequestOptions): Promise<Either<HostFailure, number>>;
+  /** Ends all requests and timers, finishes the writes, and closes the storage. Errors are reported by `stopped`. */
+  close(): Promise<void>;
+  /** Calls `close`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}

@@ -1,0 +1,173 @@
+// Steps the reducer, and carries out its effects. "Rule 2" and so on refer to the contract for hosts in
+// docs/reference/reducer.md. Whatever is thrown here stops the host.
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
+import type { Snapshot } from "../../../core/snapshot.ts";
+import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
+import type { HostLeader } from "./api.ts";
+import type { Replica } from "./replica.ts";
+import type { Settings } from "./settings.ts";
+import { WriteQueue } from "./write_queue.ts";
+
+/** Its multiples are spread evenly over [0, 1). */
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+export class Driver {
+  node: Node;
+  /** The last entry in the replica, and the members as of that entry. */
+  applied: Machine;
+  isSnapshotWanted = false;
+  readonly replica: Replica;
+  readonly writes: WriteQueue;
+  /** The reducer's last answer to each ticket in this turn. */
+  readonly answers: Map<Ticket, Appended | ReadReady | Rejected> = new Map();
+  /** The entries that were applied in this turn, by index. */
+  readonly results: Map<number, { readonly term: number; readonly reply: unknown }> = new Map();
+  readonly #settings: Settings;
+  readonly #send: (message: PeerMessage) => void;
+  /** The messages for the node that arise while an outbox is carried out. */
+  readonly #reports: Message[] = [];
+  /** For each peer that was sent a snapshot, the tick at which the snapshot counts as lost. */
+  readonly #snapshotDeadlines = new Map<NodeId, number>();
+  #ticks = 0;
+
+  constructor(node: Node, replica: Replica, settings: Settings, send: (message: PeerMessage) => void) {
+    this.node = node;
+    this.replica = replica;
+    this.#settings = settings;
+    this.#send = send;
+    this.writes = new WriteQueue(settings.storage, node, snapshotIndex(node));
+    this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
+    if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data); // rule 10
+  }
+
+  get leader(): O.Option<HostLeader> {
+    const { lead, term } = this.node;
+    return O.isSome(lead) ? O.some({ id: lead.value, term }) : O.none;
+  }
+
+  /** Steps the node with `message`, and then with all reports that follow from it. Returns the first outbox. */
+  give(message: Message): Outbox {
+    const outbox = this.#step(message);
+    this.carryOut(outbox);
+    return outbox;
+  }
+
+  /** Rule 1. No report is left when the next input arrives, so a received snapshot never makes one stale (rule 2). */
+  carryOut(outbox: Outbox): void {
+    for (const effect of outbox) this.#execute(effect);
+    for (const report of this.#reports) {
+      for (const effect of this.#step(report)) this.#execute(effect);
+    }
+    this.#reports.length = 0;
+  }
+
+  /** Delivers the messages that have waited for a write. */
+  deliver(messages: readonly (PeerMessage | Persisted)[]): void {
+    for (const message of messages) this.#route(message);
+    this.carryOut([]);
+  }
+
+  /** Rule 6. */
+  tick(): void {
+    const random = this.#settings.random.next();
+    if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
+    // Without the offset, hosts that have the same seed would split their votes in every election.
+    this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
+    this.writes.storeCommit();
+    this.#ticks++;
+    for (const [peer, deadline] of this.#snapshotDeadlines) {
+      if (this.#ticks < deadline) continue;
+      this.#snapshotDeadlines.delete(peer);
+      this.give({ type: "SnapshotStatus", peer, arrived: false }); // has no effect once the peer has acknowledged it
+    }
+  }
+
+  /** Call after the requests have seen this turn's answers and results. */
+  endTurn(): void {
+    if (this.answers.size > 0) this.answers.clear();
+    if (this.results.size > 0) this.results.clear();
+    // While a received snapshot is being written, the node's log has already left the replica behind.
+    if (O.isSome(this.node.pendingSnapshot)) return;
+    const newEntries = this.applied.index - snapshotIndex(this.node);
+    if (newEntries >= (this.isSnapshotWanted ? 1 : this.#settings.snapshotEvery)) this.#takeSnapshot();
+    this.isSnapshotWanted = false;
+  }
+
+  #step(message: Message): Outbox {
+    const [node, outbox] = this.#settings.step(this.node, message);
+    this.node = node;
+    return outbox;
+  }
+
+  #execute(effect: Effect): void {
+    switch (effect.type) {
+      case "Persist": // rule 2
+        this.writes.add(effect);
+        break;
+      case "Send":
+        this.#route(effect.message);
+        break;
+      case "Apply": // rule 4
+        for (const entry of effect.entries) this.#apply(entry);
+        this.#reports.push({ type: "Applied", index: this.applied.index });
+        break;
+      case "RestoreSnapshot": // rule 5
+        this.replica.restore(effect.snapshot.data);
+        this.applied = machineOf(effect.snapshot);
+        this.#reports.push({ type: "SnapshotAvailable", ...effect.snapshot });
+        break;
+      case "SnapshotWanted": // rule 7
+        this.isSnapshotWanted = true;
+        break;
+      case "Appended": // rule 8
+      case "ReadReady":
+        this.answers.set(effect.ticket, effect);
+        break;
+      case "Rejected": // It overrides the `Appended` of a membership change that the leader has dropped.
+        if (O.isSome(effect.ticket)) this.answers.set(effect.ticket.value, effect);
+        break;
+      case "Fault": // rule 9
+        throw new Error(
+          `The node contradicts its stored state: ${JSON.stringify(effect.reason)}. If its storage has lost data, ` +
+            "replace the node by one with a new id, and test the storage with checkStorage.",
+        );
+    }
+  }
+
+  /** Rule 3. */
+  #route(message: PeerMessage | Persisted): void {
+    if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
+    else this.#send(message);
+    if (message.type === "InstallSnapshot") {
+      // Reporting a failure at once would repeat a large snapshot after each heartbeat, while the peer still writes it.
+      this.#snapshotDeadlines.set(message.to, this.#ticks + this.node.options.electionTick);
+    }
+  }
+
+  #apply(entry: Entry): void {
+    const [applied, change] = applyEntry(this.applied, entry);
+    if (change !== null) this.#reports.push({ type: "ApplyConfChange", change });
+    const isCommand = change === null && entry.data.length > 0;
+    this.results.set(entry.index, { term: entry.term, reply: isCommand ? this.replica.apply(entry) : undefined });
+    this.applied = applied;
+  }
+
+  /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
+  #takeSnapshot(): void {
+    const snapshot: Snapshot = { ...this.applied, data: this.replica.save() };
+    const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
+    this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });
+    // The entries since the previous snapshot stay in memory, for peers that lag a little.
+    const previousIndex = snapshotIndex(this.node);
+    this.give({ type: "SnapshotAvailable", ...snapshot });
+    this.give({ type: "Compact", index: previousIndex });
+  }
+}
+
+function snapshotIndex(node: Node): number {
+  return O.isSome(node.snapshot) ? node.snapshot.value.index : 0;
+}

@@ -1,0 +1,153 @@
+// What each kind of request does. `yield` waits for the next turn. Unlike `await`, it lets no message pass between a
+// check of the node and the step that relies on it.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
+import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
+import { type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
+import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
+import type { RejectReason } from "../../../core/outbox.ts";
+import { formatValue } from "../../runtime/options/format_value.ts";
+import { reasonOf } from "../../runtime/problem.ts";
+import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
+import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
+import type { Driver } from "./driver.ts";
+import { type Batch, failure, invalid, type Outcome, type Procedure } from "./requests.ts";
+
+type MemberChanges = Parameters<RunningHost["changeMembers"]>[0];
+
+const CHANGE_TYPES: Readonly<Record<string, ChangeType>> = {
+  addVoters: "addNode",
+  addLearners: "addLearnerNode",
+  remove: "removeNode",
+};
+
+/** The reasons for which a leader rejects a proposal. */
+const REJECTIONS: Partial<Record<RejectReason, HostFailure["type"]>> = {
+  UncommittedSizeExceeded: "Overloaded",
+  TransferInProgress: "TransferInProgress",
+  ConfChangePending: "ChangeInProgress",
+  ConfChangeWhileJoint: "ChangeInProgress",
+};
+
+export function* waitForLeader(driver: Driver): Procedure<HostLeader> {
+  while (O.isNone(driver.leader)) yield;
+  return E.right(driver.leader.value);
+}
+
+export function* propose(driver: Driver, batch: Batch): Procedure<void> {
+  // The entries could not be stored any earlier, and meanwhile the batch grows.
+  while (isLeader(driver) && driver.writes.isWriting) yield;
+  const requests = [...batch.requests];
+  batch.phase = "submitted";
+  const appended = append(driver, batch, requests.map(({ data }) => proposal(data)));
+  if (E.isLeft(appended)) return appended;
+  const { index, term } = appended.right;
+  // A later leader may keep only some of the entries.
+  for (const [i, request] of requests.entries()) request.finish(yield* outcomeOf(driver, { index: index + i, term }));
+  return E.right(undefined);
+}
+
+export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
+  while (isNewLeader(driver)) yield; // a sole voter would confirm the read before it knows the commit index (rule 11)
+  if (!isLeader(driver)) return failure("NotLeader");
+  batch.phase = "closed"; // a later read may follow a write that this index does not include
+  driver.give({ type: "ReadIndex", ticket: batch.ticket, context: NO_BYTES });
+  while (!driver.answers.has(batch.ticket)) yield;
+  const answer = driver.answers.get(batch.ticket);
+  if (answer?.type !== "ReadReady") return failure("NotLeader");
+  while (driver.applied.index < answer.index) yield;
+  return E.right(driver.replica.state);
+}
+
+export function* changeMembers(driver: Driver, batch: Batch, wanted: MemberChanges): Procedure<ConfigurationIds> {
+  const changes = E.tryCatch(() => listChanges(wanted), reasonOf);
+  if (E.isLeft(changes)) return invalid(changes.left);
+  while (isNewLeader(driver)) yield; // the reducer assumes that the unapplied entries contain a change
+  if (!isLeader(driver)) return failure("NotLeader");
+  // The reducer accepts a change only if no other is pending, so one that is valid now is not vetoed later.
+  const change = { ...NO_CHANGE, changes: changes.right };
+  if (isJoint(driver.node.configuration)) return failure("ChangeInProgress");
+  if (E.isLeft(changeConfiguration(driver.node.configuration, change))) return invalid("One voter must remain.");
+  batch.phase = "submitted";
+  const committed = yield* commit(driver, batch, proposeConfChange(change));
+  if (E.isLeft(committed)) return committed;
+
+  // So far, only the leader may know of the commit. If it died now, the others would still need the votes of removed
+  // members. A majority that stores one more entry stores the commit index with it.
+  batch.phase = "confirming";
+  while (isLeader(driver) && isJoint(driver.node.configuration)) yield;
+  const members = driver.applied.configuration;
+  const confirmation = commit(driver, batch, proposal(NO_BYTES));
+  while (isLeader(driver)) {
+    const { done, value } = confirmation.next();
+    if (done) return E.isLeft(value) ? value : E.right(members);
+    yield;
+  }
+  return failure("Unconfirmed");
+}
+
+export function* transferLeadership(driver: Driver, batch: Batch, to: NodeId): Procedure<HostLeader> {
+  const { node } = driver;
+  if (node.role !== "leader") return failure("NotLeader");
+  if (!isVoter(node.configuration, to)) return invalid(`The target must be a voter, got ${formatValue(to)}.`);
+  if (O.isSome(node.own.transfer)) return failure("TransferInProgress");
+  if (to === node.id) return yield* waitForLeader(driver);
+  batch.phase = "submitted";
+  driver.give({ type: "TransferLeader", ticket: batch.ticket, transferee: to });
+  // The reducer answers only if the transfer fails.
+  while (isLeader(driver) && !driver.answers.has(batch.ticket)) yield;
+  const leader = yield* waitForLeader(driver);
+  return E.isRight(leader) && leader.right.id === to ? leader : failure("TransferFailed");
+}
+
+export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
+  const { index } = driver.applied;
+  batch.phase = "submitted";
+  driver.isSnapshotWanted = true;
+  while (driver.writes.storedSnapshot < index) yield;
+  return E.right(driver.writes.storedSnapshot);
+}
+
+function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
+  const appended = append(driver, batch, [entry]);
+  return E.isLeft(appended) ? appended : yield* outcomeOf(driver, appended.right);
+}
+
+/** Returns the position of the first entry. */
+function append(driver: Driver, { ticket }: Batch, entries: readonly Proposal[]): Outcome<EntryId> {
+  if (isLeader(driver)) driver.give({ type: "Propose", ticket, entries });
+  const answer = driver.answers.get(ticket);
+  if (answer?.type === "Appended") return E.right({ index: answer.first, term: driver.node.term });
+  const type = answer?.type === "Rejected" ? REJECTIONS[answer.reason] : undefined;
+  return E.left({ type: type ?? "NotLeader", mayTakeEffect: false });
+}
+
+/** Waits for an entry's reply. Terms never fall within a log, so an applied entry of a later term also ends the wait. */
+function* outcomeOf(driver: Driver, { index, term }: EntryId): Procedure<unknown> {
+  while (driver.applied.index < index && driver.applied.term <= term) yield;
+  const result = driver.results.get(index);
+  if (result?.term === term) return E.right(result.reply);
+  const isInSnapshot = result === undefined && index <= driver.applied.index;
+  return isInSnapshot ? failure("Unknown") : E.left({ type: "Replaced", mayTakeEffect: false });
+}
+
+function isLeader({ node }: Driver): boolean {
+  return node.role === "leader";
+}
+
+/** Whether the node leads, but has not yet applied an entry of its term, and with it all earlier ones. */
+function isNewLeader({ applied, node }: Driver): boolean {
+  return node.role === "leader" && applied.term < node.term;
+}
+
+/** Throws if the input is invalid. */
+function listChanges(wanted: MemberChanges): readonly Change[] {
+  const changes = Object.entries(definedOptions(wanted, Object.keys(CHANGE_TYPES))).flatMap(([name, ids]) => {
+    if (!areDistinctIds(ids)) refuse(name, "an array of distinct positive integers", ids);
+    return ids.map((id) => ({ type: CHANGE_TYPES[name], id }));
+  });
+  const ids = changes.map(({ id }) => id);
+  if (ids.length === 0 || !areDistinctIds(ids)) refuse("The changed nodes", "one or more distinct ids", ids);
+  return changes;
+}

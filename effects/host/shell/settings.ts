@@ -1,0 +1,78 @@
+// Validates the options of `startHost`, and fills in their defaults.
+import * as E from "fp-ts/lib/Either.js";
+import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../../../core/options.ts";
+import { step } from "../../../core/step.ts";
+import { isObject } from "../../json/struct.ts";
+import { systemClock } from "../../runtime/clock/clock.ts";
+import { hasMethod, isFunction } from "../../runtime/options/types.ts";
+import { systemRandom } from "../../runtime/random/random.ts";
+import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
+import type { HostOptions } from "./api.ts";
+
+type GivenOptions = Omit<HostOptions, "machine">;
+
+export interface Settings extends Required<GivenOptions> {
+  readonly raft: Options;
+}
+
+const DEFAULTS = { tickMs: 100, snapshotEvery: 10_000, raft: {}, clock: systemClock, random: systemRandom, step };
+
+const REQUIREMENTS: Readonly<Record<keyof HostOptions, readonly [string, (value: unknown) => boolean]>> = {
+  id: ["a positive integer", isPositiveInteger],
+  voters: ["a non-empty array of distinct positive integers", (ids) => areDistinctIds(ids) && ids.length > 0],
+  storage: ["an object with read and write", (storage) => hasMethod("read")(storage) && hasMethod("write")(storage)],
+  send: ["a function", isFunction],
+  machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
+  onLeaderChange: ["a function", isFunction],
+  tickMs: ["a positive number", (ms) => Number.isFinite(ms) && Number(ms) > 0],
+  snapshotEvery: ["a positive integer or Infinity", (count) => count === Infinity || isPositiveInteger(count)],
+  raft: ["an object", isObject],
+  clock: ["a Clock, such as new SimulatedClock()", hasMethod("after")],
+  random: ["a Random, such as seededRandom(1)", hasMethod("next")],
+  step: ["a function, such as recordLog().step", isFunction],
+};
+
+/** Other values would need leases, forwarding, reports of health, or a host that supervises membership changes. */
+const FIXED_RAFT: Partial<Options> = {
+  readOnlyOption: "safe",
+  promiseMs: 0,
+  disableProposalForwarding: true,
+  autoTransfer: false,
+  stallProbation: false,
+  disableConfChangeValidation: false,
+  stepDownOnRemoval: true,
+};
+
+const DEFAULT_RAFT: Partial<Options> = {
+  preVote: true, // a node that was partitioned does not depose the leader
+  checkQuorum: true,
+  exchangeCommit: true, // elections continue if the leader is lost during a membership change
+  maxSizePerMsg: 100_000,
+};
+
+/** Throws a `TypeError` for the first invalid option. */
+export function settingsOf(given: GivenOptions): Settings {
+  const settings = { ...DEFAULTS, onLeaderChange() {}, ...definedOptions(given, Object.keys(REQUIREMENTS)) };
+  for (const [name, [requirement, isValid]] of Object.entries(REQUIREMENTS)) {
+    const value = Reflect.get(settings, name);
+    if (!isValid(value)) refuse(name, requirement, value);
+  }
+  return { ...settings, raft: raftOptions(definedOptions(settings.raft, Object.keys(DEFAULT_OPTIONS))) };
+}
+
+function raftOptions(given: Partial<Options>): Options {
+  for (const [name, value] of Object.entries(given)) {
+    const fixed = Reflect.get(FIXED_RAFT, name) ?? value;
+    if (!Object.is(value, fixed)) refuse(`raft.${name}`, `${fixed} in startHost`, value);
+    const type = typeof Reflect.get(DEFAULT_OPTIONS, name);
+    const givenType = typeof value;
+    if (givenType !== type) refuse(`raft.${name}`, `a ${type}`, value);
+  }
+  const options = validateOptions({ ...DEFAULT_RAFT, ...given, ...FIXED_RAFT });
+  if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message}.`);
+  return options.right;
+}
+
+function isMachine(machine: unknown): boolean {
+  return isObject(machine) && "initial" in machine && isFunction(machine.apply);
+}

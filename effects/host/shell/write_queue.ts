@@ -1,0 +1,108 @@
+// The order of writes (rule 2). One write is in flight, and all that wait for it become the next one.
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry } from "../../../core/entry.ts";
+import type { HardState, Persist } from "../../../core/outbox.ts";
+import { encodeWrite, type HostStorage } from "../storage/storage.ts";
+
+const MAX_WAITING_BYTES = 64 * 2 ** 20;
+/** The memory that a waiting write takes besides its entries. */
+const BYTES_PER_WRITE = 1_000;
+
+export class WriteQueue {
+  readonly #storage: HostStorage;
+  #waiting: Persist[] = [];
+  #waitingBytes = 0;
+  #inFlight: Promise<unknown> | null = null;
+  /** Every write repeats the hard state, so that a storage has fewer cases. */
+  #hardState: HardState;
+  #storedCommit: number;
+  /** The index of the last snapshot that is durable. */
+  storedSnapshot: number;
+
+  constructor(storage: HostStorage, { commit, term, vote }: HardState, storedSnapshot: number) {
+    this.#storage = storage;
+    this.#hardState = { term, vote, commit };
+    this.#storedCommit = commit;
+    this.storedSnapshot = storedSnapshot;
+  }
+
+  get isWriting(): boolean {
+    return this.#inFlight !== null;
+  }
+
+  /** Whether the host must stop accepting input. A `Persist` is never dropped. */
+  get isFull(): boolean {
+    return this.#waitingBytes > MAX_WAITING_BYTES;
+  }
+
+  add(persist: Persist): void {
+    this.#waiting.push(persist);
+    this.#waitingBytes += persist.entries.reduce((sum, { size }) => sum + size, BYTES_PER_WRITE);
+    if (O.isSome(persist.hardState)) this.#hardState = persist.hardState.value;
+  }
+
+  /** A new commit index normally waits for the next write. This requests one, so that an idle node stores it too. */
+  storeCommit(): void {
+    if (this.#storedCommit === this.#hardState.commit) return;
+    this.add({ type: "Persist", hardState: O.none, snapshot: O.none, entries: [], sync: true, then: [] });
+  }
+
+  /** Starts the next write, unless one is in flight. `deliver` gets the messages that have waited for it. */
+  flush(deliver: (messages: Persist["then"]) => void, fail: (error: unknown) => void): void {
+    if (this.isWriting || this.#waiting.length === 0) return;
+    const merged = this.#takeWaiting();
+    if (!merged.sync) return deliver(merged.then);
+    this.#inFlight = this.#write(merged);
+    // A failed write stays in flight, so that no other write follows it.
+    this.#inFlight.then(() => {
+      this.#inFlight = null;
+      deliver(merged.then);
+    }, fail);
+  }
+
+  /** Finishes the writes without delivering their messages, and closes the storage. */
+  async close(): Promise<void> {
+    try {
+      await this.#inFlight;
+      this.storeCommit();
+      const rest = this.#takeWaiting();
+      if (rest.sync) await this.#write(rest);
+    } finally {
+      await this.#storage.close?.();
+    }
+  }
+
+  #takeWaiting(): Persist {
+    this.#waitingBytes = 0;
+    return mergePersists(this.#hardState, this.#waiting.splice(0));
+  }
+
+  async #write(persist: Persist): Promise<void> {
+    this.#storedCommit = this.#hardState.commit;
+    try {
+      await this.#storage.write(encodeWrite(persist));
+    } catch (cause) {
+      throw new Error(`A write to the storage failed: ${cause}`, { cause });
+    }
+    if (O.isSome(persist.snapshot)) this.storedSnapshot = persist.snapshot.value.index;
+  }
+}
+
+/** One write that folds to the same state as `persists`, after which the hard state is `hardState`. */
+function mergePersists(hardState: HardState, persists: readonly Persist[]): Persist {
+  let snapshot: Persist["snapshot"] = O.none;
+  let entries: Entry[] = [];
+  for (const persist of persists) {
+    if (O.isSome(persist.snapshot)) {
+      snapshot = persist.snapshot;
+      entries = [];
+    }
+    for (const entry of persist.entries) {
+      while (entries.length > 0 && entries[entries.length - 1].index >= entry.index) entries.pop();
+      entries.push(entry);
+    }
+  }
+  const sync = persists.some(({ sync }) => sync);
+  const then = persists.flatMap(({ then }) => then);
+  return { type: "Persist", hardState: O.some(hardState), snapshot, entries, sync, then };
+}

@@ -1,0 +1,223 @@
+// Tests a user's storage: writes sequences to it, reopens it, and compares what a node would recover with the writes.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Persist } from "../../../core/outbox.ts";
+import type { Durable } from "../../../core/start.ts";
+import { after } from "../../runtime/clock/clock.ts";
+import { randomName, seededRandom, systemRandom } from "../../runtime/random/random.ts";
+import { foldPersists } from "../fold_persists.ts";
+import { definedOptions, refuse } from "../validate.ts";
+import { type Action, basicSequences, drawActions, FIRST_VOTERS, type Operation, operationsOf } from "./sequences.ts";
+import { encodeWrite, type HostStorage, type HostWrite, recover } from "./storage.ts";
+
+const ACTIONS_PER_SEQUENCE = 30;
+const MAX_SHRINK_ATTEMPTS = 60;
+const MAX_QUOTED_CHARS = 160;
+
+interface Failure {
+  /** The operations up to the one that failed. */
+  readonly operations: readonly Operation[];
+  readonly problem: string;
+  readonly cause?: unknown;
+}
+
+/** A call of the storage has not finished. Shrinking would wait as long for each attempt. */
+class StorageTimeout extends Error {}
+
+/**
+ * Tests a storage for `startHost` with its real I/O. It writes votes, entries, replaced and shortened suffixes, snapshots
+ * and compactions, and reopens the storage in between. If a node would recover anything else than was written, it
+ * rejects with a short sequence that shows the difference.
+ *
+ * ```ts
+ * import { checkStorage, type HostStorage, memoryHostStorage } from "@raftfold/raftfold/host";
+ *
+ * const storages: Record<string, HostStorage> = {};
+ * await checkStorage((name) => storages[name] ??= memoryHostStorage());
+ * ```
+ *
+ * It always closes a storage before it reopens it. It therefore cannot see a missing fsync, a write that is not atomic,
+ * or an early answer whose write finishes before the storage is read again.
+ *
+ * @param open Creates or reopens a storage. Names consist of letters, digits and underscores, and are new in each check.
+ * Nothing is deleted, so use a temporary directory or database.
+ * @param options `seed` selects the random sequences (default: 1), `sequences` is their number (default: 8), and
+ * `timeoutMs` limits each call of the storage (default: 30,000).
+ */
+export async function checkStorage(
+  open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
+  options: { readonly seed?: number; readonly sequences?: number; readonly timeoutMs?: number } = {},
+): Promise<void> {
+  const { seed = 1, sequences = 8, timeoutMs = 30_000 } = definedOptions(options, ["seed", "sequences", "timeoutMs"]);
+  if (typeof open !== "function") refuse("The first argument", "a function that opens a named storage", open);
+  if (!Number.isSafeInteger(seed)) refuse("seed", "an integer", seed);
+  if (!Number.isSafeInteger(sequences) || sequences < 1) refuse("sequences", "a positive integer", sequences);
+  if (!(timeoutMs > 0)) refuse("timeoutMs", "a positive number", timeoutMs);
+
+  const attempt = (actions: readonly Action[]): Promise<Failure | null> => {
+    const name = `check_${randomName(systemRandom)}`;
+    return perform(operationsOf(actions), (isNew) => open(name, { isNew }), timeoutMs);
+  };
+  const random = seededRandom(seed);
+  const drawn = Array.from({ length: sequences }, (_, i) => drawActions(random, ACTIONS_PER_SEQUENCE, i % 4 > 0));
+  for (const actions of [[], ...basicSequences(), ...drawn]) {
+    const failure = await attempt(actions);
+    if (failure !== null) throw report(await shrink(actions, failure, attempt));
+  }
+}
+
+/** Performs the operations on a new storage, and stops at the first problem. */
+async function perform(
+  operations: readonly Operation[],
+  open: (isNew: boolean) => HostStorage | Promise<HostStorage>,
+  timeoutMs: number,
+): Promise<Failure | null> {
+  const done: Operation[] = [];
+  let storage: HostStorage | undefined;
+  let lastCall = "";
+  const call = <A>(name: string, work: () => A | Promise<A>): Promise<A> => {
+    lastCall = name;
+    return withTimeout(work, timeoutMs);
+  };
+  const close = async (): Promise<void> => {
+    const opened = storage;
+    storage = undefined;
+    await call("close", () => opened?.close?.());
+  };
+  const reopen = async (): Promise<string | null> => {
+    await close();
+    const opened = storage = await call("open", () => open(done.length === 0));
+    return findDifference(done.filter((one) => one !== "reopen"), await call("read", () => opened.read()));
+  };
+
+  try {
+    let problem = await reopen();
+    if (problem !== null) problem = `A new storage must be empty, so keep the data of each name apart. ${problem}`;
+    for (const operation of operations) {
+      if (problem !== null) break;
+      done.push(operation);
+      if (operation === "reopen") problem = await reopen();
+      else await call<unknown>("write", () => storage?.write(encodeWrite(operation)));
+    }
+    await close();
+    return problem === null ? null : { operations: done, problem };
+  } catch (cause) {
+    const problem = `The call of ${lastCall} failed: ${cause}`;
+    await close().catch(() => {}); // the first error is the one to report
+    return { operations: done, problem, cause };
+  }
+}
+
+async function withTimeout<A>(work: () => A | Promise<A>, ms: number): Promise<A> {
+  let cancel = (): void => {};
+  const expired = new Promise<never>((_, reject) => {
+    const message = `It has not finished within ${ms} ms. If the storage takes a lock, release it in close.`;
+    cancel = after(ms, () => reject(new StorageTimeout(message)));
+  });
+  try {
+    return await Promise.race([work(), expired]);
+  } finally {
+    cancel();
+  }
+}
+
+/** Removes and simplifies actions as long as the sequence still fails. */
+async function shrink(
+  actions: readonly Action[],
+  failure: Failure,
+  attempt: (actions: readonly Action[]) => Promise<Failure | null>,
+): Promise<Failure> {
+  let attempts = 0;
+  const keepIfFailing = async (candidate: readonly Action[]): Promise<void> => {
+    if (failure.cause instanceof StorageTimeout || ++attempts > MAX_SHRINK_ATTEMPTS) return;
+    const found = await attempt(candidate);
+    if (found === null) return;
+    actions = candidate;
+    failure = found;
+  };
+  await keepIfFailing(actions.filter(({ kind }) => kind !== "reopen"));
+  for (let i = actions.length - 1; i >= 0; i--) await keepIfFailing(actions.toSpliced(i, 1));
+  for (let i = 0; i < actions.length; i++) {
+    if (actions[i].count > 1) await keepIfFailing(actions.with(i, { ...actions[i], count: 1 }));
+    if (actions[i].variant !== 0) await keepIfFailing(actions.with(i, { ...actions[i], variant: 0 }));
+  }
+  return failure;
+}
+
+/** Describes the first difference between the folded writes and what `read` has returned, or returns null. */
+function findDifference(writes: readonly Persist[], stored: unknown): string | null {
+  const folded = foldPersists(FIRST_VOTERS, writes);
+  if (E.isLeft(folded)) throw new Error(`checkStorage has a bug. ${folded.left.message}`);
+  const expected = asOneWrite(folded.right);
+  const recovered = recover(FIRST_VOTERS, stored);
+  if (E.isLeft(recovered)) {
+    const last = Array.isArray(stored) ? stored.slice(-3) : [stored];
+    const got = last.map((write) => E.toUnion(E.tryCatch(() => describeWrite(write), () => quote(write))));
+    const earlier = Array.isArray(stored) && stored.length > last.length
+      ? [`${stored.length} writes, ending with`]
+      : [];
+    const problem = `A node could not start from the result of read. ${recovered.left}`;
+    return contrast(problem, describeWrite(expected), [...earlier, ...got].join("\n            "));
+  }
+  const actual = asOneWrite(recovered.right);
+  const parts: readonly (readonly [name: string, select: (write: HostWrite) => unknown])[] = [
+    ["The hard state", ({ hardState }) => hardState],
+    ["The snapshot", ({ snapshot }) => snapshot],
+    ["The log", ({ entries }) => describeEntries(entries)],
+    ...expected.entries.map(({ index }, i) => [`Entry ${index}`, ({ entries }: HostWrite) => entries[i]] as const),
+  ];
+  const part = parts.find(([, select]) => JSON.stringify(select(expected)) !== JSON.stringify(select(actual)));
+  if (part === undefined) return null;
+  const [name, select] = part;
+  return contrast(`${name} differs.`, quote(select(expected)), quote(select(actual)));
+}
+
+/** A node without a hard state starts in term 0, so a new storage may also return that state. */
+function asOneWrite({ hardState: stored, log, snapshot }: Durable): HostWrite {
+  const hardState = O.isSome(stored) ? stored : O.some({ term: 0, vote: O.none, commit: 0 });
+  const entries = log.slice(log.first, log.lastIndex);
+  return encodeWrite({ type: "Persist", hardState, snapshot, entries, sync: true, then: [] });
+}
+
+function report({ cause, operations, problem }: Failure): Error {
+  const steps = operations.map((one) =>
+    one === "reopen" ? "close, reopen and read" : `write ${describeWrite(encodeWrite(one))}`
+  );
+  const lines = ["create and read", ...steps].map((step, i) => `  ${i + 1}. ${step}`);
+  return new Error(
+    ["The storage fails this sequence:", ...lines, problem].join("\n"),
+    cause === undefined ? {} : { cause },
+  );
+}
+
+function contrast(problem: string, expected: string, got: string): string {
+  return `${problem}\n  expected: ${expected}\n  got:      ${got}`;
+}
+
+function describeWrite({ entries, hardState, snapshot }: HostWrite): string {
+  const snapshots = snapshot === null ? [] : [`a snapshot at index ${snapshot.index} of term ${snapshot.term}`];
+  return [quote(hardState), ...snapshots, describeEntries(entries)].join(", ");
+}
+
+/** For example, "entries 1 to 3 of term 1, entry 4 of term 2". */
+function describeEntries(entries: HostWrite["entries"]): string {
+  const runs: { first: number; last: number; term: number }[] = [];
+  for (const { index, term } of entries) {
+    const run = runs.at(-1);
+    if (run?.term === term && run.last + 1 === index) run.last = index;
+    else runs.push({ first: index, last: index, term });
+  }
+  const described = runs.map(({ first, last, term }) =>
+    `${first === last ? `entry ${first}` : `entries ${first} to ${last}`} of term ${term}`
+  );
+  return shorten(described.join(", ")) || "no entries";
+}
+
+function quote(value: unknown): string {
+  if (typeof value === "string") return shorten(value);
+  return shorten(JSON.stringify(value, (_, field) => typeof field === "bigint" ? `${field}n` : field) ?? "undefined");
+}
+
+function shorten(text: string): string {
+  return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS)}… (${text.length} characters)`;
+}

@@ -1,0 +1,77 @@
+// What `startHost` requires of a storage, and how a node is recovered from one (rule 10 of the contract for hosts).
+import * as E from "fp-ts/lib/Either.js";
+import type { ConfigurationIds } from "../../../core/configuration.ts";
+import type { EntryType, NodeId } from "../../../core/entry.ts";
+import type { Durable } from "../../../core/start.ts";
+import { describeErrors } from "../../json/errors.ts";
+import { isObject } from "../../json/struct.ts";
+import { Persist } from "../codecs.ts";
+import { foldPersists } from "../fold_persists.ts";
+
+/** One atomic write, as plain JSON. Only these three fields need to be stored. `Persist.decode` accepts it too. */
+export interface HostWrite {
+  /** Replaces the stored hard state. */
+  readonly hardState: { readonly term: number; readonly vote: NodeId | null; readonly commit: number };
+  /** Unless it is null, this write replaces everything that is stored, including all entries. */
+  readonly snapshot: null | {
+    readonly index: number;
+    readonly term: number;
+    readonly configuration: ConfigurationIds;
+    readonly data: string | { readonly base64: string };
+  };
+  /** Consecutive entries. If there are any, they replace all stored entries from their first index on. */
+  readonly entries: readonly {
+    readonly index: number;
+    readonly term: number;
+    readonly type: EntryType;
+    readonly data: string | { readonly base64: string };
+  }[];
+}
+
+/** Where one node keeps its votes, its log and its snapshot. Test yours with `checkStorage`. */
+export interface HostStorage {
+  /**
+   * Returns the stored writes, oldest first, or one write that sums them up. A new storage returns none. It is called
+   * once at each start, before any write.
+   */
+  read(): readonly unknown[] | Promise<readonly unknown[]>;
+  /** Stores a write atomically, and returns or resolves once it is durable. Calls never overlap. */
+  write(write: HostWrite): void | Promise<unknown>;
+  /** Called after the last write, when the host stops or fails to start. */
+  close?(): unknown;
+}
+
+/**
+ * A storage in memory, for tests. To restart a node, close its host and pass the same storage to `startHost` again. A
+ * node whose process has ended has lost its votes, and must not return under its old id.
+ */
+export function memoryHostStorage(): HostStorage {
+  let writes: HostWrite[] = [];
+  return {
+    read: () => [...writes],
+    write(write) {
+      if (write.snapshot !== null) writes = [];
+      writes.push(write);
+    },
+  };
+}
+
+/** The JSON of a `Persist` that has a hard state. Its messages are not part of the stored state. */
+export function encodeWrite(persist: Persist): HostWrite {
+  return Persist.encode({ ...persist, then: [] }) as HostWrite;
+}
+
+/** Folds the result of `read` into the state from which a node starts, or says why that is impossible. */
+export function recover(voters: readonly NodeId[], stored: unknown): E.Either<string, Durable> {
+  if (!Array.isArray(stored)) return E.left(`read() must return an array of writes, got ${typeof stored}.`);
+  const persists: Persist[] = [];
+  for (const json of stored) {
+    const write = `Write ${persists.length + 1}`;
+    if (!isObject(json)) return E.left(`${write} must be an object of parsed JSON, got ${typeof json}.`);
+    const persist = Persist.decode({ ...json, type: "Persist", sync: true, then: [] });
+    if (E.isLeft(persist)) return E.left(`${write} cannot be decoded: ${describeErrors(persist.left)}.`);
+    persists.push(persist.right);
+  }
+  const durable = foldPersists(voters, persists);
+  return E.isLeft(durable) ? E.left(durable.left.message) : durable;
+}

@@ -1,0 +1,121 @@
+// Runs `startHost` under seeded faults, and checks its clients' history and its logs.
+import { assert, assertEquals, assertGreater } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { main } from "../../effects/cli.ts";
+import type { HostFailure } from "../../effects/host/mod.ts";
+import { recordLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLinearizable, type Operation } from "../../effects/testing/history/mod.ts";
+import { CapturedOutput } from "../cli/captured_output.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
+import { isFullRun, times } from "../support/times.ts";
+import { HostCluster, type TextHost } from "./host_cluster.ts";
+
+const IDS = [1, 2, 3, 4, 5];
+const ROUNDS = 300;
+
+/** Returns the history, each node's log, and the outcomes that have occurred. */
+async function run(seed: number) {
+  const logs: string[][] = IDS.map(() => []);
+  await using cluster: HostCluster = new HostCluster([1, 2, 3], (id) => ({
+    snapshotEvery: [3, 10, 1_000][seed % 3],
+    raft: { maxSizePerMsg: seed % 4 === 0 ? 1 : undefined },
+    step: recordLog({ now: () => cluster.clock.date(), write: (line) => logs[id - 1].push(line) }).step,
+  }), seed);
+  const below = (limit: number) => Math.floor(cluster.random.next() * limit);
+  const history: Operation[] = [];
+  const outcomes = new Set<string>();
+  const requests: Promise<unknown>[] = [];
+  let time = 0;
+  const track = (name: string, request: Promise<E.Either<HostFailure, unknown>>) =>
+    requests.push(request.then((result) => outcomes.add(`${name} ${E.isRight(result) ? "ok" : result.left.type}`)));
+  const ask = async (host: TextHost, op: "get" | "append") => {
+    const call = ++time;
+    const value = op === "get" ? null : `<${call}>`;
+    const result: E.Either<HostFailure, unknown> = await (value === null ? host.read() : host.propose(value));
+    const ok = E.isRight(result) || (result.left.mayTakeEffect ? null : false);
+    const output = E.isRight(result) && result.right !== "" ? `${result.right}` : null;
+    history.push({
+      client: call,
+      op,
+      key: "k",
+      value,
+      expect: null,
+      call,
+      return: ok === null ? null : ++time,
+      ok,
+      output,
+    });
+    return result;
+  };
+
+  const delay = () => below(20) === 0 ? below(400) : seed % 5 === 0 ? null : below(10);
+  cluster.delaysOf = () => below(20) === 0 ? [] : below(20) === 0 ? [delay(), delay()] : [delay()];
+  cluster.writeMs = () => below(15) === 0 ? below(600) : below(10);
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const id of IDS) if (!cluster.running.has(id) && below(4) === 0) await cluster.start(id);
+    const id = 1 + below(IDS.length);
+    // Deposed leaders that have not noticed it get requests too.
+    const leaders = [...cluster.running.values()].filter(({ node }) => node.role === "leader");
+    const host = leaders[below(leaders.length)] ?? cluster.running.get(id);
+    const action = below(60);
+    if (action < 2) cluster.crash(id);
+    else if (action < 3) cluster.failingDisks.add(id);
+    else if (action < 5) cluster.isolated.add(action === 3 ? id : host?.id ?? id);
+    else if (action < 8) cluster.isolated.clear();
+    else if (host === undefined) continue;
+    else if (action < 10) track("transfer", host.transferLeadership(id));
+    else if (action < 11) track("snapshot", host.takeSnapshot());
+    else if (action < 16) {
+      const add = { addVoters: [id] };
+      const changes = [add, add, { addLearners: [id] }, { remove: [id] }, { ...add, remove: [id % 5 + 1] }];
+      track("change", host.changeMembers(changes[action - 11]));
+    } else if (action < 35) track("read", ask(host, "get"));
+    else for (let count = below(3); count >= 0; count--) track("propose", ask(host, "append"));
+    await cluster.clock.advance(below(3) === 0 ? below(300) : below(10));
+  }
+
+  cluster.isolated.clear();
+  cluster.failingDisks.clear();
+  cluster.delaysOf = () => [1];
+  cluster.writeMs = () => 1;
+  for (const id of IDS) if (!cluster.running.has(id)) await cluster.start(id);
+  await cluster.clock.advance(8_000);
+  await cluster.clock.waitFor(Promise.all(requests), 0);
+  const leader = cluster.leader();
+  assert(leader !== undefined, `seed ${seed}: no leader`);
+  const text = String(right(await cluster.until(ask(leader, "get"))));
+  for (const id of leader.node.configuration.members) assertEquals(cluster.host(id).state, text, `seed ${seed}`);
+  // The text only grows, so it shows which appends of unknown outcome took effect, and where. The checker would
+  // otherwise have to try all their orders.
+  const resolved = history.map((one) => {
+    if (one.ok !== null || one.value === null) return one;
+    const ok = text.includes(one.value);
+    return { ...one, ok, return: time, output: ok ? `${text.indexOf(one.value) + one.value.length}` : null };
+  });
+  return { history: resolved, logs, outcomes };
+}
+
+landingTest("under faults, hosts are linearizable, and their logs pass replay --strict", async () => {
+  const seen = new Set<string>();
+  const directory = tempDirectory();
+  for (let seed = 1; seed <= times(200, 3); seed++) {
+    const { history, logs, outcomes } = await run(seed);
+    assertEquals(checkLinearizable(history).type, "Linearizable", `seed ${seed}`);
+    for (const id of IDS) Deno.writeTextFileSync(`${directory}/node-${id}.jsonl`, `${logs[id - 1].join("\n")}\n`);
+    const output = new CapturedOutput();
+    const code = await main(["replay", "--strict", directory], output);
+    assertEquals(code, 0, [`seed ${seed}`, ...output.lines.slice(-25), ...output.errors].join("\n"));
+    for (const outcome of outcomes) seen.add(outcome);
+  }
+  const usual = ["propose ok", "read ok", "change ok", "transfer ok", "snapshot ok", "propose NotLeader"];
+  const rare = ["propose Replaced", "propose Unknown", "propose Stopped", "propose Timeout", "change Unconfirmed"];
+  assertEquals([...usual, ...isFullRun ? rare : []].filter((outcome) => !seen.has(outcome)), []);
+});
+
+landingTest("hosts with the same seed make the same run", async () => {
+  const first = await run(5);
+  assertGreater(first.history.length, 100);
+  assertEquals(await run(5), first);
+});
