@@ -1,4 +1,4 @@
-// A complete host around the reducer: a replicated key-value store with files, WebSockets on loopback, snapshots and
+// A program on `startHost`: a replicated key-value store with files, WebSockets on loopback, snapshots and
 // membership changes. Copy it together with the directory host/. docs/guides/own-host.md explains both.
 //
 //   deno run -A host.ts 1 --new
@@ -12,30 +12,14 @@
 //
 // With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`.
 import * as raft from "@raftfold/raftfold/core";
+import { startHost } from "@raftfold/raftfold/host";
 import { openFile } from "./host/file_storage.ts";
-import { Host, type StateMachine } from "./host/logic.ts";
-import { handle, portOf, sendToPeer } from "./host/server.ts";
-
-export { Host, type Shell } from "./host/logic.ts";
+import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
+import { portOf, sendToPeer } from "./host/peers.ts";
+import { handle } from "./host/server.ts";
 
 const USAGE = "Usage: [SNAPSHOT_EVERY=10000] host.ts ID [--new] [--record]";
 const FIRST_VOTERS = [1, 2, 3];
-const TICK_MS = 100;
-
-/** A state machine whose commands have the form KEY=VALUE. */
-function keyValueMachine(pairs: Map<string, string>): StateMachine {
-  return {
-    apply(command) {
-      const separator = command.indexOf("=");
-      pairs.set(command.slice(0, separator), command.slice(separator + 1));
-    },
-    save: () => JSON.stringify([...pairs]),
-    restore(state) {
-      pairs.clear();
-      for (const [key, value] of JSON.parse(state)) pairs.set(key, value);
-    },
-  };
-}
 
 /** Returns a `step` that also logs its input. All runs of a node append to one file, where `replay` sees its restarts. */
 async function recordingStep(id: number): Promise<typeof raft.step> {
@@ -50,28 +34,25 @@ async function main(): Promise<void> {
   const id = Number(Deno.args[0]);
   const snapshotEvery = Number(Deno.env.get("SNAPSHOT_EVERY") ?? 10_000);
   if (!(id >= 1 && snapshotEvery >= 1)) throw new Error(USAGE);
-  const pairs = new Map<string, string>();
 
   // Listening comes before opening the file, so that a second process with this id fails without touching it.
-  const started = Promise.withResolvers<Host>();
+  const started = Promise.withResolvers<KeyValueHost>();
   Deno.serve(
     { hostname: "127.0.0.1", port: portOf(id) },
-    async (request) => handle(request, await started.promise, pairs),
+    async (request) => handle(request, await started.promise),
   );
 
-  const step = Deno.args.includes("--record") ? await recordingStep(id) : raft.step;
-  const storage = await openFile(`node-${id}.jsonl`, { isNew: Deno.args.includes("--new") });
-  const host = new Host({
+  const host = await startHost({
     id,
     voters: FIRST_VOTERS,
-    ...storage,
-    ...keyValueMachine(pairs),
-    snapshotEvery,
+    storage: await openFile(`node-${id}.jsonl`, { isNew: Deno.args.includes("--new") }),
     send: sendToPeer,
-    stop: (error) => reportError(error), // ends the process like an uncaught error
-  }, step);
-  setInterval(() => host.tick(Math.random()), TICK_MS);
+    machine: keyValueMachine,
+    snapshotEvery: Math.ceil(snapshotEvery),
+    step: Deno.args.includes("--record") ? await recordingStep(id) : raft.step,
+  });
   started.resolve(host);
+  await host.stopped; // a failed write ends the process
 }
 
 if (import.meta.main) await main();

@@ -1,4 +1,4 @@
-// The logic of the example host runs unchanged in browser tabs, with IndexedDB as its storage.
+// `startHost` and `checkStorage` run in browser tabs, with the example's storage in IndexedDB.
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
 import { bundle } from "../../effects/replay/viewer/bundle.ts";
@@ -30,7 +30,7 @@ Deno.test({
     const write = (tabs: readonly Page[], command: string) =>
       waitFor(`a leader to commit ${command}`, async () => {
         const outcomes = await Promise.all(tabs.map((tab) => tab.evaluate(`node.propose("${command}")`)));
-        return outcomes.includes("OK");
+        return outcomes.includes(true);
       }, { details: () => errors.join("\n") });
 
     const firstTabs = [await openTab(1, true), await openTab(2, true)];
@@ -42,7 +42,7 @@ Deno.test({
     await write(tabs, "g");
     for (const tab of tabs) {
       // A proposal whose outcome was unknown may have been committed twice.
-      const commands = () => tab.evaluate<string>('[...new Set(node.commands)].join("")');
+      const commands = () => tab.evaluate<string>('[...new Set(node.host.state)].join("")');
       await waitFor("a tab to apply the last command", async () => (await commands()).includes("g"));
       assertEquals(await commands(), "abcdefg");
     }
@@ -56,6 +56,10 @@ Deno.test({
     await start(3, false);
     await assertRejects(() => start(4, false), Error, "If it is lost, give this node a new id");
     await start(4, true);
+    await tabs[0].evaluate("node.host.close()");
+    await start(1, false);
+
+    await tabs[0].evaluate("checkDatabase()");
     assertEquals(errors, []);
   }, { opensViewer: false }),
 });

@@ -1,29 +1,24 @@
-// One node of the example host in a browser tab, with IndexedDB and a broadcast channel.
+// One host in a browser tab, with IndexedDB and a broadcast channel.
 /// <reference lib="dom" />
-import { proposal } from "../../core/mod.ts";
 import { openDatabase } from "../../docs/examples/host/browser_storage.ts";
-import { Host } from "../../docs/examples/host/logic.ts";
+import { checkStorage, startHost } from "../../effects/host/mod.ts";
 
-/** Starts a node. The result's `commands` is its state machine. */
 async function startNode(id: number, isNew: boolean) {
-  const commands: string[] = [];
   const storage = await openDatabase(`node-${id}`, { isNew });
+  const storedWrites = await storage.read();
   const channel = new BroadcastChannel("raft");
-  const host = new Host({
+  const host = await startHost({
     id,
     voters: [1, 2, 3],
-    ...storage,
-    apply: (command) => commands.push(command),
-    save: () => JSON.stringify(commands),
-    restore: (state) => commands.splice(0, commands.length, ...JSON.parse(state)),
-    snapshotEvery: 4,
+    storage,
     send: (_, json) => channel.postMessage(json),
-    stop: (error) => reportError(error),
+    machine: { initial: "", apply: (commands, command: string) => [commands + command, null] },
+    snapshotEvery: 4,
+    tickMs: 50,
   });
   channel.onmessage = ({ data }) => host.receive(data);
-  setInterval(() => host.tick(Math.random()), 50);
-  const propose = (text: string) => host.propose([proposal(new TextEncoder().encode(text))]);
-  return { commands, propose, storedWrites: storage.stored };
+  const propose = async (text: string) => (await host.propose(text))._tag === "Right";
+  return { host, propose, storedWrites };
 }
 
-Object.assign(globalThis, { startNode });
+Object.assign(globalThis, { checkDatabase: () => checkStorage(openDatabase), startNode });

@@ -1,22 +1,18 @@
-// Stores a node's writes in IndexedDB, one record each. A transaction makes a write atomic (rule 2 of the contract for
-// hosts).
+// Stores a node's writes in IndexedDB, one record each. A transaction makes a write atomic.
 /// <reference lib="dom" />
-import type { Storage } from "./logic.ts";
+import type { HostStorage } from "@raftfold/raftfold/host";
 
 const WRITES = "writes";
 
 /**
  * Opens the database, or creates it for a new node. A missing database does not count as an empty one, because a node
- * that has lost its votes must not come back under its old id (rule 10).
+ * that has lost its votes must not come back under its old id.
  */
-export async function openDatabase(name: string, { isNew }: { readonly isNew: boolean }): Promise<Storage> {
+export async function openDatabase(name: string, { isNew }: { readonly isNew: boolean }): Promise<HostStorage> {
   const unlock = await lock(name);
-  let database: IDBDatabase | undefined;
   try {
-    database = await connect(name, isNew);
-    return await storageIn(database);
+    return storageIn(await connect(name, isNew), unlock);
   } catch (error) {
-    database?.close();
     unlock(); // otherwise the next attempt would wait for this one forever
     throw error;
   }
@@ -40,18 +36,22 @@ async function connect(name: string, isNew: boolean): Promise<IDBDatabase> {
   return database;
 }
 
-async function storageIn(database: IDBDatabase): Promise<Storage> {
+function storageIn(database: IDBDatabase, unlock: () => void): HostStorage {
   return {
-    stored: await resultOf(database.transaction(WRITES).objectStore(WRITES).getAll()),
-    write(json, replacesAll) {
+    read: () => resultOf(database.transaction(WRITES).objectStore(WRITES).getAll()),
+    write(write) {
       // With the default durability, a transaction completes before its data is on the disk.
       const transaction = database.transaction(WRITES, "readwrite", { durability: "strict" });
-      if (replacesAll) transaction.objectStore(WRITES).clear();
-      transaction.objectStore(WRITES).add(json);
-      return new Promise((resolve, reject) => {
+      if (write.snapshot !== null) transaction.objectStore(WRITES).clear();
+      transaction.objectStore(WRITES).add(write);
+      return new Promise<void>((resolve, reject) => {
         transaction.oncomplete = () => resolve();
         transaction.onabort = () => reject(transaction.error);
       });
+    },
+    close() {
+      database.close();
+      unlock();
     },
   };
 }

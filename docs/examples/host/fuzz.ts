@@ -1,21 +1,23 @@
-// Runs the host's logic in `fuzzRaft`, which simulates the network, the clock and crashes:
+// Runs a host in `fuzzRaft`, which simulates the network, the clock and crashes. A program on `startHost` does not need
+// this file. It shows how to connect a handwritten host.
 //
 //   deno run host/fuzz.ts
-import { proposal } from "@raftfold/raftfold/core";
+import * as E from "fp-ts/lib/Either.js";
+import { type HostMachine, type HostStorage, startHost } from "@raftfold/raftfold/host";
 import { fuzzRaft, type RaftHost } from "@raftfold/raftfold/sim";
-import { Host, type StateMachine, type Storage } from "./logic.ts";
+import { keyValueMachine } from "./machine.ts";
 
 const MAX_WRITE_MS = 10;
 
 /** A write takes time, so that messages arrive meanwhile, and a crash can lose it. */
-function slowStorage({ clock, random, store }: RaftHost): Storage {
+function slowStorage({ clock, random, store }: RaftHost): HostStorage {
   let count = store.get<number>("count") ?? 0;
   return {
-    stored: Array.from({ length: count }, (_, i) => store.get(`write ${i}`)),
-    async write(json, replacesAll) {
+    read: () => Array.from({ length: count }, (_, i) => store.get(`write ${i}`)),
+    async write(write) {
       await new Promise<void>((resolve) => clock.setTimeout(resolve, random() * MAX_WRITE_MS));
-      if (replacesAll) count = 0;
-      store.set(`write ${count}`, json);
+      if (write.snapshot !== null) count = 0;
+      store.set(`write ${count}`, write);
       store.set("count", ++count);
     },
   };
@@ -30,57 +32,69 @@ interface Applied {
  * A state machine that reports to the fuzzer. The fuzzer compacts at any applied index, while the host saves only its
  * latest state, so that state is the fuzzer's snapshot followed by the later commands.
  */
-function reportingMachine(fuzzer: RaftHost): StateMachine & { compact(index: number, snapshot: string): void } {
+function reportingMachine(fuzzer: RaftHost) {
   let history: Applied[] = [];
-  return {
-    apply(command, index) {
+  const machine: HostMachine<null, string, null> = {
+    initial: null,
+    apply(_, command, index) {
       history.push({ index, command });
       fuzzer.apply(index, command);
+      return [null, null];
     },
-    save: () => JSON.stringify(history),
-    restore(state) {
-      const lastReported = history.at(-1)?.index ?? 0;
-      history = JSON.parse(state);
-      for (const { command, index } of history) {
-        if (index > lastReported) fuzzer.apply(index, command);
-      }
-    },
-    compact(index, snapshot) {
-      history = [{ index, command: { snapshot } }, ...history.filter((applied) => applied.index > index)];
+    commandCodec: keyValueMachine.commandCodec, // the fuzzer looks for its commands as plain text
+    stateCodec: {
+      encode: () => new TextEncoder().encode(JSON.stringify(history)),
+      decode(bytes) {
+        const lastReported = history.at(-1)?.index ?? 0;
+        history = JSON.parse(new TextDecoder().decode(bytes));
+        for (const { command, index } of history) {
+          if (index > lastReported) fuzzer.apply(index, command);
+        }
+        return E.right(null);
+      },
     },
   };
+  const compact = (index: number, snapshot: string): void => {
+    history = [{ index, command: { snapshot } }, ...history.filter((applied) => applied.index > index)];
+  };
+  return { compact, machine };
 }
 
 /** The fuzzer calls this whenever a node starts or restarts. */
-export function createNode(fuzzer: RaftHost) {
-  const machine = reportingMachine(fuzzer);
-  const host = new Host({
+export async function createNode(fuzzer: RaftHost) {
+  const { compact, machine } = reportingMachine(fuzzer);
+  const host = await startHost({
     id: fuzzer.id,
     voters: [fuzzer.id, ...fuzzer.peers],
-    ...slowStorage(fuzzer),
-    ...machine,
-    snapshotEvery: Infinity, // the fuzzer decides when to compact
+    storage: slowStorage(fuzzer),
     send: fuzzer.send,
-    stop(error) {
-      // A write's callback has no caller, so a timer passes the error on to the fuzzer.
-      fuzzer.clock.setTimeout(() => {
-        throw error;
-      });
+    machine,
+    tickMs: 10,
+    snapshotEvery: Infinity, // the fuzzer decides when to compact
+    random: { next: fuzzer.random },
+    clock: {
+      after(ms, callback) {
+        const timer = fuzzer.clock.setTimeout(callback, ms);
+        return () => fuzzer.clock.clearTimeout(timer);
+      },
     },
   });
+  // A timer passes the error on to the fuzzer.
+  host.stopped.catch((error) =>
+    fuzzer.clock.setTimeout(() => {
+      throw error;
+    })
+  );
   return {
     receive(json: unknown): void {
       if (!host.receive(json)) throw new Error("The host refused the message of a correct peer.");
     },
-    tick(): void {
-      host.tick(fuzzer.random());
-    },
     propose(command: string): void {
-      host.propose([proposal(new TextEncoder().encode(command))]); // the fuzzer watches what is applied
+      host.propose(command); // the fuzzer watches what is applied
     },
     compact(index: number, snapshot: string): void {
-      machine.compact(index, snapshot);
-      host.compact();
+      compact(index, snapshot);
+      host.takeSnapshot();
     },
   };
 }

@@ -1,51 +1,24 @@
-// The network of the example: an HTTP API for clients, and WebSockets between the nodes. It authenticates nobody, so it
-// must listen only on loopback.
+// The HTTP API of the example. It authenticates nobody, so it must listen only on loopback.
 import { unescape } from "node:querystring";
 import * as E from "fp-ts/lib/Either.js";
-import * as Json from "fp-ts/lib/Json.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as raft from "@raftfold/raftfold/core";
-import type { Host } from "./logic.ts";
-import type { Outcome } from "./requests.ts";
+import type { HostFailure } from "@raftfold/raftfold/host";
+import type { KeyValueHost } from "./machine.ts";
+import { acceptPeer, portOf } from "./peers.ts";
 
-/** Messages to a peer are dropped while its socket has this many unsent bytes. */
-const MAX_BUFFERED_BYTES = 10_000_000;
+/** A longer body is proposed in parts, because a host limits the number of waiting requests. */
+const MAX_COMMANDS_AT_ONCE = 10_000;
 
-export function portOf(id: number): number {
-  return Number(Deno.env.get(`PORT_${id}`) ?? 7100 + id);
-}
+/** The replies to failures without effect. The others are replied with their type. */
+const REPLIES: Partial<Record<HostFailure["type"], string>> = {
+  NotLeader: "NoLeader",
+  ChangeInProgress: "ConfChangePending",
+  Replaced: "OutcomeUnknown",
+  Timeout: "OutcomeUnknown",
+};
 
-// ---- Peers ----
-
-const sockets = new Map<number, WebSocket>();
-
-/** Drops the message if the peer is down or slow, because Raft repeats what is lost. */
-export function sendToPeer(to: number, json: unknown): void {
-  const text = JSON.stringify(json);
-  const socket = sockets.get(to);
-  if (socket === undefined || socket.readyState === WebSocket.CLOSING || socket.readyState === WebSocket.CLOSED) {
-    const newSocket = new WebSocket(`ws://127.0.0.1:${portOf(to)}/raft`);
-    newSocket.onopen = () => newSocket.send(text);
-    sockets.set(to, newSocket);
-  } else if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MAX_BUFFERED_BYTES) {
-    socket.send(text);
-  }
-}
-
-function acceptPeer(request: Request, host: Host): Response {
-  const { response, socket } = Deno.upgradeWebSocket(request);
-  socket.onmessage = ({ data }) => {
-    const json = Json.parse(data);
-    const isValid = E.isRight(json) && host.receive(json.right);
-    if (!isValid) socket.close();
-  };
-  return response;
-}
-
-// ---- Clients ----
-
-/** Handles any request to this node. `pairs` is its state machine. */
-export async function handle(request: Request, host: Host, pairs: ReadonlyMap<string, string>): Promise<Response> {
+/** Handles any request to this node. */
+export async function handle(request: Request, host: KeyValueHost): Promise<Response> {
   const { hostname, pathname } = new URL(request.url);
   const [, route, name] = pathname.split("/").map((part) => unescape(part));
   // Web pages can reach loopback too, directly or through a name that they control.
@@ -53,47 +26,59 @@ export async function handle(request: Request, host: Host, pairs: ReadonlyMap<st
   if (isFromWebPage) return reply(403, "Forbidden");
   if (route === "raft" && request.headers.has("upgrade")) return acceptPeer(request, host);
 
-  const { id, lead } = host.node;
-  if (O.isSome(lead) && lead.value !== id) {
-    return Response.redirect(`http://127.0.0.1:${portOf(lead.value)}${pathname}`, 307);
+  const { id, leader } = host;
+  if (O.isSome(leader) && leader.value.id !== id) {
+    return Response.redirect(`http://127.0.0.1:${portOf(leader.value.id)}${pathname}`, 307);
   }
   switch (`${request.method} /${route}`) {
     case "GET /kv":
-      return await read(host, pairs, name);
+      return await read(host, name);
     case "POST /kv":
       return await write(host, await request.text());
     case "PUT /members":
-      return await changeMember(host, "addNode", name);
+      return await changeMember(host, "addVoters", name);
     case "DELETE /members":
-      return await changeMember(host, "removeNode", name);
+      return await changeMember(host, "remove", name);
     default:
       return reply(404, "NotFound");
   }
 }
 
-async function read(host: Host, pairs: ReadonlyMap<string, string>, key: string): Promise<Response> {
-  const outcome = await host.read();
-  if (outcome !== "OK") return replyWith(outcome);
-  const value = pairs.get(key);
+async function read(host: KeyValueHost, key: string): Promise<Response> {
+  const wasLeader = host.node.role === "leader";
+  const pairs = await host.read();
+  if (E.isLeft(pairs)) {
+    return wasLeader && pairs.left.type === "NotLeader" ? reply(503, "SteppedDown") : refuse(pairs.left);
+  }
+  const value = pairs.right.get(key);
   return value === undefined ? reply(404, "NotFound") : reply(200, value);
 }
 
-async function write(host: Host, body: string): Promise<Response> {
+async function write(host: KeyValueHost, body: string): Promise<Response> {
   const commands = body.split(/\r?\n/).filter((line) => line !== "");
   const isValid = commands.length > 0 && commands.every((command) => command.includes("="));
   if (!isValid) return reply(400, "Expected KEY=VALUE");
-  const encoder = new TextEncoder();
-  return replyWith(await host.propose(commands.map((command) => raft.proposal(encoder.encode(command)))));
+  for (let first = 0; first < commands.length; first += MAX_COMMANDS_AT_ONCE) {
+    const part = commands.slice(first, first + MAX_COMMANDS_AT_ONCE);
+    const outcomes = await Promise.all(part.map((command) => host.propose(command)));
+    const failed = outcomes.find(E.isLeft);
+    if (failed === undefined) continue;
+    const mayTakeEffect = first > 0 || outcomes.some((outcome) => E.isRight(outcome) || outcome.left.mayTakeEffect);
+    return refuse({ ...failed.left, mayTakeEffect });
+  }
+  return reply(200, "OK");
 }
 
-async function changeMember(host: Host, type: raft.ChangeType, id: string): Promise<Response> {
+async function changeMember(host: KeyValueHost, type: "addVoters" | "remove", id: string): Promise<Response> {
   if (!/^[1-9]\d{0,3}$/.test(id)) return reply(404, "NotFound");
-  const change = raft.proposeConfChange({ ...raft.NO_CHANGE, changes: [{ type, id: Number(id) }] });
-  return replyWith(await host.propose([change]));
+  const changed = await host.changeMembers({ [type]: [Number(id)] });
+  // An unconfirmed change is committed. A leader that removes itself can never confirm that change.
+  if (E.isRight(changed) || changed.left.type === "Unconfirmed") return reply(200, "OK");
+  return changed.left.type === "InvalidRequest" ? reply(503, "Vetoed") : refuse(changed.left);
 }
 
-function replyWith(outcome: Outcome): Response {
-  return reply(outcome === "OK" ? 200 : 503, outcome);
+function refuse({ mayTakeEffect, type }: HostFailure): Response {
+  return reply(503, mayTakeEffect ? "OutcomeUnknown" : REPLIES[type] ?? type);
 }
 
 function reply(status: number, text: string): Response {

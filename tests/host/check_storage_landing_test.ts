@@ -1,0 +1,95 @@
+// `checkStorage` passes the example's storages, and catches the mistakes that are planted in them.
+import { assert, assertEquals, assertLessOrEqual, assertRejects } from "@std/assert";
+import { openFile } from "../../docs/examples/host/file_storage.ts";
+import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
+import { checkStorage, type HostStorage, type HostWrite, memoryHostStorage, Persist } from "../../effects/host/mod.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
+import { times } from "../support/times.ts";
+
+type Open = Parameters<typeof checkStorage>[0];
+
+function checkInDirectory(open: Open): Promise<void> {
+  const directory = tempDirectory();
+  return checkStorage((name, options) => open(`${directory}/${name}`, options));
+}
+
+function inMemory(wrap: (storage: HostStorage) => HostStorage): Open {
+  const storages: Record<string, HostStorage> = {};
+  return (name) => wrap(storages[name] ??= memoryHostStorage());
+}
+
+const TRUNCATE = "if (entries.length > 0) deleteFrom.run(entries[0].index);";
+const stored = (name: string, fields: string) => ({ [`stringify(${name})`]: `stringify({ ...${name}, ${fields} })` });
+
+/** The replacements in the SQLite storage, and a part of the report. */
+const MISTAKES: Record<string, readonly [Record<string, string>, string]> = {
+  "keeps replaced entries": [{ [TRUNCATE]: "", "INSERT INTO": "INSERT OR IGNORE INTO" }, "The log differs"],
+  "keeps a longer old suffix": [{ [TRUNCATE]: "", "INSERT INTO": "INSERT OR REPLACE INTO" }, "has a lower term"],
+  "cannot replace entries": [{ [TRUNCATE]: "" }, "The call of write failed"],
+  "loses the vote": [stored("hardState", "vote: null"), "The hard state differs"],
+  "loses the commit index": [stored("hardState", "commit: 0"), "The hard state differs"],
+  "loses the last write": [
+    { 'database.exec("COMMIT");': "", 'exec("BEGIN")': 'exec(database.isTransaction ? "COMMIT; BEGIN" : "BEGIN")' },
+    "The hard state differs",
+  ],
+  "drops the tail in a compaction": [{ "deleteFrom.run(0);": "deleteFrom.run(0); entries = [];" }, "no entries"],
+  "keeps the tail after a received snapshot": [
+    { "deleteFrom.run(0);": "database.exec(`DELETE FROM entries WHERE position <= ${snapshot.index}`);" },
+    "has a lower term",
+  ],
+  "loses the voters": [
+    stored("snapshot", "configuration: { ...snapshot.configuration, voters: [1, 2, 3] }"),
+    "snapshot differs",
+  ],
+  "loses the learners": [
+    stored("snapshot", "configuration: { ...snapshot.configuration, learners: [] }"),
+    "snapshot differs",
+  ],
+  "sorts keys as strings": [{ "ORDER BY position": "ORDER BY CAST(position AS TEXT)" }, "is missing"],
+  "stores binary data as text": [stored("entry", "data: String(entry.data)"), "[object Object]"],
+  "stores a binary snapshot as text": [stored("snapshot", "data: String(snapshot.data)"), "[object Object]"],
+  "loses the type of entries": [stored("entry", 'type: "normal"'), "confChange"],
+  "reads only one page": [{ "ORDER BY position": "ORDER BY position LIMIT 1000" }, "entries 1 to 1000 of"],
+};
+
+for (const [name, [replacements, expected]] of Object.entries(MISTAKES)) {
+  landingTest(`checkStorage shows a short sequence for a storage that ${name}`, async () => {
+    let source = await Deno.readTextFile(new URL("../../docs/examples/host/sqlite_storage.ts", import.meta.url));
+    for (const [correct, wrong] of Object.entries({ ...replacements, "synchronous = FULL": "synchronous = OFF" })) {
+      assert(source.includes(correct), correct);
+      source = source.replace(correct, () => wrong);
+    }
+    const { openSqlite } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
+    const { message } = await assertRejects(() => checkInDirectory(openSqlite), Error, expected);
+    assertLessOrEqual(message.match(/^ +\d+\. /gm)!.length, 6, message);
+  });
+}
+
+landingTest("checkStorage passes the example's storages, and one that stores Persist values", async () => {
+  const ofPersists = inMemory((storage) => ({
+    read: storage.read,
+    write: (write) => storage.write(Persist.encode(right(Persist.decode(write))) as HostWrite),
+  }));
+  for (const open of [openFile, openSqlite]) assertEquals(await checkInDirectory(open), undefined);
+  assertEquals(await checkStorage(ofPersists, { seed: 2, sequences: times(500, 5) }), undefined);
+});
+
+landingTest("checkStorage catches records that are sorted by their numbers as strings", async () => {
+  const open = inMemory(({ read, write }) => ({
+    read: async () => Object.entries(await read()).sort(([a], [b]) => a.localeCompare(b)).map(([, one]) => one),
+    write,
+  }));
+  await assertRejects(() => checkStorage(open), Error, "The storage fails this sequence");
+});
+
+landingTest("checkStorage explains a storage that is used wrongly", async () => {
+  const shared = memoryHostStorage();
+  await assertRejects(() => checkStorage(() => shared), Error, "A new storage must be empty");
+  const lines = inMemory(({ read, write }) => ({ read: async () => (await read()).map(String), write }));
+  await assertRejects(() => checkStorage(lines), Error, "must be an object of parsed JSON, got string");
+  const locked: Open = (_, { isNew }) => isNew ? memoryHostStorage() : new Promise(() => {});
+  await assertRejects(() => checkStorage(locked, { timeoutMs: 1 }), Error, "release it in close");
+  await assertRejects(() => checkStorage(locked, { sequences: 0 }), TypeError, "sequences must be");
+});

@@ -1,0 +1,41 @@
+// `startHost` stays small, passes the fuzzer, and reports its failure by itself.
+import { assertEquals, assertLessOrEqual, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { gzipSync } from "node:zlib";
+import { createNode } from "../../docs/examples/host/fuzz.ts";
+import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { runDeno } from "../support/process.ts";
+import { landingTest } from "../support/tiers.ts";
+import { times } from "../support/times.ts";
+
+landingTest("startHost passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
+  const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 4), exerciseSnapshots: true });
+  assertEquals(unchecked, []);
+  assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
+});
+
+landingTest("all of /host has at most 55 kB, needs no permission, and does not stop silently", async () => {
+  const code = await bundle(
+    new URL("../../effects/host/", import.meta.url),
+    "mod.ts",
+    "--platform=browser",
+    "--minify",
+  );
+  assertLessOrEqual(gzipSync(code).length, 55_000);
+  assertNotMatch(code, /"node:/);
+  const cwd = tempDirectory();
+  Deno.writeTextFileSync(`${cwd}/host.mjs`, code);
+  Deno.writeTextFileSync(
+    `${cwd}/main.mjs`,
+    `import { memoryHostStorage, startHost } from "./host.mjs";
+     const machine = { initial: 0, apply: (_, text) => [0, JSON.parse(text)] };
+     const host = await startHost({ id: 1, voters: [1], storage: memoryHostStorage(), send() {}, machine, tickMs: 1 });
+     await host.waitForLeader({ timeoutMs: Infinity });
+     console.log((await host.propose('"applied"')).right);
+     host.propose("{");`,
+  );
+  const { code: exitCode, stderr, stdout } = await runDeno(["run", "main.mjs"], { cwd });
+  assertEquals([exitCode, stdout], [1, "applied\n"]);
+  assertStringIncludes(stderr, "Node 1 has stopped. The machine failed at entry 3");
+});
