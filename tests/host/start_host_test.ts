@@ -307,7 +307,7 @@ Deno.test("startHost: a machine that throws, is async or cannot be saved stops t
     "JSON cannot hold an instance of Map": () => [new Map(), 0],
   };
   for (const [message, apply] of Object.entries(machines)) {
-    const host = await soleLeader({ machine: { initial: "", apply }, snapshotEvery: 1 });
+    const host = await soleLeader({ machine: { initial: "", apply: apply as never }, snapshotEvery: 1 });
     const proposal = host.propose("a");
     await assertRejects(() => host.stopped, Error, message);
     if (!message.includes("Map")) assertEquals(failureOf(await proposal), ["Stopped", true]);
