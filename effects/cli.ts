@@ -11,7 +11,7 @@ import { replayCommands } from "./cli/replay/replay_commands.ts";
 import { type ExitCode, parserExitCode } from "./cli/exit_code.ts";
 import { bypassProxyForLoopback } from "./cli/proxy.ts";
 import { fuzzCommand, testingCommands } from "./cli/testing/testing_commands.ts";
-import { type Output, processOutput } from "./cli/terminal/output.ts";
+import { type Output, processOutput, withEscapedControls } from "./cli/terminal/output.ts";
 
 export type { Bar, BarValues, Drawing } from "./cli/terminal/drawing.ts";
 export type { ExitCode, Output };
@@ -28,6 +28,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly AnyCommand[]>> = {
 
 /** Runs the command line and returns its exit code: 0 success, 1 a problem was found, 2 invalid usage or input. */
 export async function main(args: readonly string[], output: Output = processOutput()): Promise<ExitCode> {
+  const escaped = withEscapedControls(output);
   let code: ExitCode = 0;
   const done = (result: ExitCode): void => void (code = result);
   const program = new Command("raftfold")
@@ -36,8 +37,8 @@ export async function main(args: readonly string[], output: Output = processOutp
     .addHelpText("after", "\nExit codes: 0 success, 1 a problem was found, 2 invalid usage or input.")
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => output.out(text.trimEnd()),
-      writeErr: (text) => output.err(text.trimEnd()),
+      writeOut: (text) => escaped.out(text.trimEnd()),
+      writeErr: (text) => escaped.err(text.trimEnd()),
       // The value may be a secret, as in `--token=…`.
       outputError: (text, write) => write(text.replace(/(unknown option '[^=']*)=.*'/s, "$1'")),
       // Fixed values keep commander from reading the environment, which most tasks have no permission for.
@@ -48,7 +49,7 @@ export async function main(args: readonly string[], output: Output = processOutp
     });
   for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(heading);
-    for (const command of commands) command.addTo(program, output, done);
+    for (const command of commands) command.addTo(program, escaped, done);
   }
   try {
     await program.parseAsync(args, { from: "user" });

@@ -78,6 +78,7 @@ import "../replay/safety/rules_test.ts";
 import "../replay/safety/simulated_test.ts";
 import "../replay/saved/examples_test.ts";
 import "../replay/saved/lookalikes_test.ts";
+import "../replay/saved/own_prefixes_test.ts";
 import "../replay/saved/saved_forms_test.ts";
 import "../replay/shrink/minimize_test.ts";
 import "../replay/shrink/shrink_log_test.ts";

@@ -41,6 +41,7 @@ import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { addSummary, emptySummary, type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { escapeControls } from "../../runtime/logging/writers.ts";
 import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import { listInWords, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
@@ -85,7 +86,7 @@ export function replay(options: ReplayOptions, output: Output): TaskEither<Probl
     TE.flatMap(({ found, replayFiles, step }) => {
       const [files, skipped] = [found.flatMap(({ files }) => files), found.flatMap(({ skipped = [] }) => skipped)];
       for (const { file, reason } of skipped.filter(({ mayHoldMessages }) => mayHoldMessages)) {
-        output.err(`warning: ${file} was not checked: ${reason}.`);
+        output.err(escapeControls(`warning: ${file} was not checked: ${reason}.`));
       }
       return replayFiles({ ...options, files, skipped }, output, step);
     }),
@@ -271,7 +272,7 @@ function replayLogs(
 ): TaskEither<Problem, ExitCode> {
   const began = performance.now();
   return pipe(
-    attempt(() => foldFiles(files, step, output)),
+    attempt(() => foldFiles(files, skipped, step, output)),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const total = emptySummary();
@@ -320,11 +321,13 @@ function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
 
 async function foldFiles(
   files: readonly string[],
+  skipped: readonly SkippedFile[],
   step: Reducer | undefined,
   output: Output,
 ): Promise<readonly FoldedLog[]> {
   // Another reducer may read the commands.
   const maxPayloadBytes = step === undefined ? MAX_PAYLOAD_BYTES : Infinity;
+  const emptyFiles = skipped.filter(({ isEmpty }) => isEmpty).map(({ file }) => file);
   const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
   const hooksFor: HooksFor = (lines) => {
     const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
@@ -336,7 +339,7 @@ async function foldFiles(
       },
     };
   };
-  const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes })());
+  const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles })());
   return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, losses, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
     const ids = report.isIllustration

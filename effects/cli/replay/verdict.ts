@@ -3,6 +3,7 @@ import { many } from "../../replay/common/describe.ts";
 import type { LogReport } from "../../replay/message_log/report.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";
 import { groupBy } from "../../runtime/group_by.ts";
+import { escapeControls } from "../../runtime/logging/writers.ts";
 import { listInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 
@@ -57,7 +58,7 @@ export function conclude(
   ];
   return {
     code: verdict === "failed" || (isStrict && verdict === "incomplete") ? 1 : 0,
-    lines: ["", ...describeSkipped(skipped), `Verdict: ${sentences.join(" ")}`],
+    lines: ["", ...describeSkipped(skipped), `Verdict: ${escapeControls(sentences.join(" "))}`],
     json: {
       verdict,
       ...reasons.length > 0 && { incompleteBecause: reasons },

@@ -1,5 +1,6 @@
 // A command's output streams, which tests can capture, and a progress bar for long-running work.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { escapeControls } from "../../runtime/logging/writers.ts";
 import { type Bar, type BarValues, type Drawing, terminalRenderer } from "./drawing.ts";
 
 /** The bar appears only after this delay, so that quick commands do not flicker. */
@@ -26,6 +27,23 @@ export function processOutput(): Output {
     err: (line) => console.error(line),
     terminal: Deno.stderr.isTerminal(),
     prints: Deno.stdout.isTerminal(),
+  };
+}
+
+/**
+ * Escapes the control characters that a file's name or a user's message may contain, except for tabs and line breaks.
+ * The escapes are those of JSON, so a line of JSON keeps its value.
+ */
+export function withEscapedControls(output: Output): Output {
+  const escape = (text: string): string =>
+    text.split(/(\t|\r?\n)/).map((part, i) => i % 2 === 0 ? escapeControls(part) : part).join("");
+  const { drawing, prints = false, terminal } = output;
+  return {
+    out: (line) => output.out(escape(line)),
+    err: (line) => output.err(escape(line)),
+    terminal,
+    prints,
+    ...drawing && { drawing },
   };
 }
 

@@ -23,6 +23,7 @@ import {
   recordedHeaderStart,
 } from "./native/log_line.ts";
 import { isRecordedStep, LogReader } from "./native/log_reader.ts";
+import { MixedRecorders } from "./saved/mixed_recorders.ts";
 import type { SavedLine } from "./saved/saved_line.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
 
@@ -149,8 +150,11 @@ export function* chooseReader(log: SavedLog, isStrict: boolean): Passes<ReaderCh
   const isRecorded = seen.has("recordedHeader");
   const isCollected = seen.has("collected");
   if (seen.has("recordedStep") || (isRecorded && (isCollected || log.isRotated))) {
-    const { hasOnlyUnrelatedText, hasStableSources, isProgramOutput } = yield* surveyRecordedLines(log);
+    const { hasOnlyUnrelatedText, hasStableSources, isProgramOutput, mixedLine } = yield* surveyRecordedLines(log);
     if (!hasStableSources) return foreignChoice(log, facts, isRecorded);
+    if (mixedLine !== null) {
+      return { kind: "foreign", note: `${log.describe(mixedLine)} ${MIXED_RECORDERS}`, hasRecordedLines: true };
+    }
     if (hasOnlyUnrelatedText && isProgramOutput) return { kind: "native", isRecorded: true, skipsText: true };
     if (isRecorded && (isCollected || !seen.has("diskField"))) return foreignChoice(log, facts, true);
   }
@@ -162,7 +166,12 @@ export function* chooseReader(log: SavedLog, isStrict: boolean): Passes<ReaderCh
   throw noMessagesError(log.name, facts.describeUnread(), seen.has("damagedMessage"));
 }
 
+const MIXED_RECORDERS = "shows that the lines of several recorders are mixed, so only the messages between peers " +
+  "are checked. For the whole check, record with `numbered: true`, or save a file for each node.";
+
 interface RecordedLines {
+  /** The first line that shows that several recorders share a prefix. */
+  readonly mixedLine: number | null;
   /** Whether the lines that `recordLog` did not write can be skipped without losing a message or a statement. */
   readonly hasOnlyUnrelatedText: boolean;
   /** Whether `recordLog` wrote the others. Without a header, they may also be handwritten in the same form. */
@@ -198,8 +207,13 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
     return foreign.messages === 0;
   };
   let hasOnlyUnrelatedText = true;
-  yield* log.read((line) => hasOnlyUnrelatedText &&= isSafe(line));
+  const mixed = new MixedRecorders();
+  yield* log.read((line) => {
+    mixed.take(line);
+    return hasOnlyUnrelatedText &&= isSafe(line);
+  });
   return {
+    mixedLine: mixed.firstLine,
     hasOnlyUnrelatedText,
     hasStableSources: [...sourcesByNode.values()].every(({ size }) => size <= MAX_SOURCES_WITHOUT_HEADER),
     isProgramOutput: seen.header || (seen.ownInput && seen.needsHeader && !seen.shorthand),
@@ -219,7 +233,7 @@ function isMidRun(outcome: string): boolean {
 /** Only the messages between peers are read then, so a native log gets a much weaker check. */
 function foreignChoice(log: SavedLog, { seen }: Facts, isRecorded: boolean): ReaderChoice {
   const weakerCheck = "so the log is read as another implementation's, without ticks, disk writes and restarts.";
-  const ownFile = "For the whole check, write it to a file of its own.";
+  const ownFile = "For the whole check, write it to a file of its own, or record with `numbered: true`.";
   const choice = (fact: Fact, text: string, hasRecordedLines: boolean): ReaderChoice => (
     { kind: "foreign", note: `${log.describe(seen.get(fact) ?? 1)} ${text}`, hasRecordedLines }
   );

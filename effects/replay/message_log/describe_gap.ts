@@ -15,7 +15,7 @@ const AS_JSON = "Log each message whole and as JSON, with the field names in doc
 
 const STATE_THE_VOTERS = "Print the line `raftfold: voters A B C` before the first message, and after each change.";
 
-const ALL_FILES = "Keep all rotated files since each node's start, and pass them together.";
+const ALL_FILES = "Keep all rotated files since each node's start, and concatenate them, the oldest first.";
 
 /** The facts of a gap, in words. */
 interface Words {

@@ -207,7 +207,8 @@ export class NativeCheck extends RuleCheck {
     if (this.#hostCheck?.hasOldState) return;
     this.omit(
       `The log of node ${node} lacks some steps, as ${this.options.describeLine(line)} is the first to show. ` +
-        "They are assumed to be correct. To lose none when a process is killed, write each line before step returns.",
+        "They are assumed to be correct. To lose none when a process is killed, write each line before step returns. " +
+        "After a pod has restarted, put the output of kubectl logs --previous first.",
     );
   }
 

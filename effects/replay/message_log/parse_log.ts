@@ -10,6 +10,7 @@ import { isRecordedLine } from "./native/log_line.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { StatedLogs } from "./native/stated_logs.ts";
 import { EventPacker } from "./packed_events.ts";
+import type { SavedLine } from "./saved/saved_line.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
 import { TestReader } from "./test_output.ts";
 
@@ -26,6 +27,8 @@ export interface ParsedFile {
   readonly losses: readonly Interruption[];
   /** Whether its messages come from several processes, whose lines a collector has mixed. */
   readonly isInterleaved: boolean;
+  /** Whether a single program may instead have printed the prefixes that seem to name those processes. */
+  readonly mayBeOneProcess?: boolean;
 }
 
 /** What the readers of several files share. */
@@ -53,7 +56,7 @@ export function* parseForeign(
     if (interruption === undefined) {
       const events = output.take(text, saved);
       for (const event of events) packer.push(event);
-      for (const event of events) if (event.node !== 0) sources.add(writerOf(event), saved.source);
+      for (const event of events) if (event.node !== 0) sources.add(writerOf(event), saved);
     } else if (interruption.isCertain) {
       losses.push(interruption);
       packer.push(unreadable(line));
@@ -62,13 +65,15 @@ export function* parseForeign(
   });
   for (const event of reader.finish()) packer.push(event);
   output.finish();
-  return { log, choice, reader, output, events: packer.events, lines, losses, isInterleaved: sources.areProcesses };
+  const { areProcesses: isInterleaved, mayBeOneProcess } = sources;
+  return { log, choice, reader, output, events: packer.events, lines, losses, isInterleaved, mayBeOneProcess };
 }
 
 /** Decides whether the prefixes of a log name processes. A logger's level or thread can look like a container's name. */
 class SourceTracker {
   /** By node, in the order in which they first wrote its lines. */
   readonly #sources = new Map<NodeId, (string | null)[]>();
+  readonly #certainSources = new Set<string>();
   #hasReturned = false;
 
   /** A node may restart in another process, but it never returns to an earlier one. */
@@ -76,11 +81,16 @@ class SourceTracker {
     return !this.#hasReturned && new Set([...this.#sources.values()].flat()).size > 1;
   }
 
-  add(node: NodeId, source: string | null): void {
+  get mayBeOneProcess(): boolean {
+    return this.#certainSources.size < 2 || this.#certainSources.has("");
+  }
+
+  add(node: NodeId, { certainSource = "", source }: SavedLine): void {
     const own = entryOf(this.#sources, node, () => []);
     if (this.#hasReturned || own.at(-1) === source) return;
     this.#hasReturned = own.includes(source);
     own.push(source);
+    this.#certainSources.add(certainSource);
   }
 }
 

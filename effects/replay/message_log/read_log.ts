@@ -15,6 +15,7 @@ import { LazyList } from "../common/lazy_list.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
 import type { Findings, Note } from "./findings.ts";
+import { describeMissingVoters } from "./missing_voters.ts";
 import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
 import { joinLogs } from "./join/join_logs.ts";
 import { EVENTS_PER_CALL, type JoinHooks, processLogsOf } from "./join/process_log.ts";
@@ -41,6 +42,8 @@ export interface ReadLogOptions {
    * Default: entries stay objects, with their data.
    */
   readonly maxPayloadBytes?: number;
+  /** The files that were found beside the logs, and left out because they have no messages. */
+  readonly emptyFiles?: readonly string[];
   /** Called regularly until the check begins, with the number of events merged since the last call. It may throw. */
   readonly onProgress?: (events: number) => void;
 }
@@ -173,7 +176,7 @@ function* violationsIn(found: FoundLogs, options: ReadLogOptions): Passes<LogRep
 function* checkLogs(
   { doubts, logs, unrelated }: FoundLogs,
   hooksFor: HooksFor,
-  { maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
+  { emptyFiles = [], maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
 ): Passes<readonly ReplayedLog[]> {
   const { empty, files, names } = yield* parseTogether(logs, maxPayloadBytes);
   const joined = joinRecorded(files, { step, onMerged: onProgress });
@@ -200,6 +203,7 @@ function* checkLogs(
     if (isFromZero) reviewStatements(parsed, names);
     const remarks = [
       ...set === sets[0] ? withoutMessages : [],
+      ...describeMissingVoters(parsed, [...emptyFiles, ...unrelated, ...empty.map(({ log }) => log.name)]),
       ...parsed.flatMap(({ log }) => doubts.get(log.index) ?? []).map((text) => ({
         text,
         isOmission: true,

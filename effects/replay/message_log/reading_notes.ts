@@ -17,6 +17,9 @@ const MAX_LINES_LISTED = 5;
 
 const ONLY_MESSAGES = "only for the rules that need no state";
 
+const IF_ROTATED = "If that part is in another file, concatenate each node's files, the oldest first, " +
+  "because only some names of rotated files are recognized. With `numbered: true` in recordLog, names do not matter.";
+
 type DescribePlace = (place: { readonly file: string; readonly line: number }) => string;
 
 /** Says where the saved files have lost lines. */
@@ -67,7 +70,7 @@ function describeMissingHeader({ log, reader }: ParsedFile): readonly string[] {
   const loss = interruptions.find(({ isCertain, line }) => isCertain && line < firstMessageLine);
   return [
     loss === undefined
-      ? `${fact}, so the oldest part of that log is missing. ${effect} If it was rotated, pass its directory or all its files.`
+      ? `${fact}, so the oldest part of that log is missing. ${effect} ${IF_ROTATED}`
       : `At ${log.describe(loss.line)}, ${loss.cause}. ${fact}, so it may have been there. ${effect}`,
   ];
 }

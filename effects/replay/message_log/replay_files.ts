@@ -18,6 +18,7 @@ import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "./native/node.ts";
 import { citedLines, collectFindings, type Findings, type Note } from "./findings.ts";
 import { type LogReport, reportOf } from "./report.ts";
+import { describeWrittenOrder } from "./written_order.ts";
 import type { ParsedFile } from "./parse_log.ts";
 import { describeLookalikes, describeLosses, describeReading } from "./reading_notes.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
@@ -179,6 +180,7 @@ export function* replayFiles(
       ...remarks,
       ...[...termNotes, ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [], ...notes].map((text) => ({ text })),
       ...losses.map((text) => ({ text, isOmission: true, namesFile: true })),
+      ...files[0].mayBeOneProcess ? describeWrittenOrder(log, checked, hooks) : [],
       ...describeReading(files, log, describePlace),
       ...native?.isRecorded ? describeLookalikes(checked.groups.map(({ result }) => result)) : [],
       ...describeIndexBase(base).map((text) => ({ text })),

@@ -16,7 +16,7 @@ import { SUPPORTED_FORMATS } from "../message_log/formats.ts";
 import { patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { logsBesideRecordings, logsInFolder, MAX_LOG_DEPTH } from "./folder_logs.ts";
+import { logsBesideRecordings, logsInFolder, MAX_LOG_DEPTH, stillSkipped } from "./folder_logs.ts";
 import { expandPatterns } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
@@ -52,8 +52,9 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
     }
     const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
     for (const [name, files] of groupBy(segments, parentDirectory)) found.push({ name, format: "segments", files });
-    const read = new Set(found.flatMap(({ files }) => files));
-    const skipped = named.flatMap(({ contents }) => contents?.skipped ?? []).filter(({ file }) => !read.has(file));
+    const folders = named.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
+    const read = [...folders, ...found.flatMap(({ files }) => files)];
+    const skipped = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);
     return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
   });
 }
@@ -102,7 +103,8 @@ async function withUnreadableLogs(named: readonly ClassifiedPath[]): Promise<rea
     const head = mayBeLog ? await readFirstBytes(path, 8) : null;
     const reason = head === null ? null : head.length === 0 ? "it is empty" : describeOtherCompression(head);
     const isEmpty = head?.length === 0;
-    const skipped = [{ file: path, reason: reason ?? "", mayHoldMessages: !isEmpty || patterns.has(patternOf(path)) }];
+    const mayHoldMessages = !isEmpty || patterns.has(patternOf(path));
+    const skipped = [{ file: path, reason: reason ?? "", mayHoldMessages, isEmpty }];
     // The number of an empty file shows that none is missing between its neighbors.
     if (isEmpty && rotated.has(path)) result.push({ path, kind: "log" });
     else result.push(reason === null ? one : { path, kind: "log", contents: { found: [], skipped } });

@@ -2,7 +2,7 @@
 //
 // If the directory has `*.jsonl` logs in the native format, those are its current run. Other files are then read only if
 // they complete that run, because `explain` would refuse an earlier run beside the current one.
-import { realpath, stat } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
 import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
@@ -10,6 +10,7 @@ import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
 import { type Opening, openingOf } from "../message_log/saved/opening.ts";
 import { runPasses, SavedLog } from "../message_log/saved/saved_log.ts";
+import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 
@@ -33,6 +34,9 @@ const NATIVE_NAME = /\.jsonl(?:[.-]\d+)?$/;
 const UNREADABLE = "it cannot be opened. Check its permissions";
 const EARLIER_RUN = "its nodes begin anew in a later file, so it seems to be from an earlier run";
 const OTHER_LOG = "it is in another format, or from another run. Replay it separately";
+const NO_HEADER = "it has steps of recordLog without a header, and its name does not show which file it continues. " +
+  "Concatenate each node's files, the oldest first, or record with `numbered: true`";
+const NOT_SEARCHED = "it is a subdirectory, which is read only if you pass it by name";
 
 /** Kubernetes has `POD/CONTAINER/0.log`. That level is searched only if the others have no log. */
 export const MAX_LOG_DEPTH = 2;
@@ -57,7 +61,9 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const isInScope = (name: string): boolean => native.size === 0 || !name.includes("/", directory.length + 1);
   let names = NO_NAMES;
   let rotations: Rotation[] = [];
-  for (let depth = 1; depth <= (native.size > 0 ? 1 : MAX_LOG_DEPTH) && !rotations.flat().some(hasMessages); depth++) {
+  let depth = 0;
+  while (depth < (native.size > 0 ? 1 : MAX_LOG_DEPTH) && !rotations.flat().some(hasMessages)) {
+    depth++;
     rotations = [];
     names = await logNamesIn(directory, depth).catch(() => NO_NAMES);
     for (const group of rotationsIn(names.files)) {
@@ -75,9 +81,11 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
   const files = [...chosen].filter(({ obstacle }) => obstacle === null).map(({ name }) => name);
   const links = await skippedLinks(names.links.filter(isInScope), files);
+  const known = rotations.flat().map(({ name }) => name);
+  const directories = await skippedDirectories(directory, native.size > 0 ? 0 : depth, known);
   return {
     files: [...new Set([...nativeLogs, ...files])].sort(),
-    skipped: [...skippedIn(rotations, new Set(files)), ...links],
+    skipped: [...skippedIn(rotations, new Set(files)), ...links, ...directories],
   };
 }
 
@@ -87,17 +95,83 @@ export async function logsBesideRecordings(
   recordings: readonly string[],
 ): Promise<readonly SkippedFile[]> {
   const read = new Set(recordings);
-  const { files, links } = await logNamesIn(folder.replace(/[\\/]+$/, ""), 0).catch(() => NO_NAMES);
+  const directory = folder.replace(/[\\/]+$/, "");
+  const { files, links } = await logNamesIn(directory, 0).catch(() => NO_NAMES);
   const candidates = await opened(rotationsIn(files.filter((name) => !read.has(name))).flat());
   return [
     ...candidates.filter(hasMessages).map(({ name }) => ({ file: name, reason: OTHER_LOG, mayHoldMessages: true })),
     ...await skippedLinks(links, recordings),
+    ...await skippedDirectories(directory, 0, recordings),
   ];
+}
+
+/**
+ * The subdirectories below `readDepth` levels, and the hidden and linked ones. The `known` files are read or named
+ * anyway. `level` is that of the entries of `directory`.
+ */
+async function skippedDirectories(
+  directory: string,
+  readDepth: number,
+  known: readonly string[],
+  level: number = 1,
+): Promise<readonly SkippedFile[]> {
+  const skipped: SkippedFile[] = [];
+  const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
+  for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
+    const file = `${directory}/${entry.name}`;
+    if (!(entry.isSymbolicLink() ? await stat(file).catch(() => null) : entry)?.isDirectory()) continue;
+    const isSearched = entry.isDirectory() && !entry.name.startsWith(".") && level <= MAX_LOG_DEPTH;
+    const own = known.filter((name) => name.startsWith(`${file}/`));
+    if (isSearched && level <= readDepth) {
+      for (const one of await skippedDirectories(file, readDepth, own, level + 1)) skipped.push(one);
+      continue;
+    }
+    const logs = isSearched ? await otherLogsIn(file, MAX_LOG_DEPTH - level, new Set(own)) : [];
+    const reason = logs.length > 0 ? `${NOT_SEARCHED}. It has the message log ${logs[0]}` : NOT_SEARCHED;
+    if (logs.length > 0 || own.length === 0) skipped.push({ file, reason, mayHoldMessages: logs.length > 0, logs });
+  }
+  return skipped;
+}
+
+async function otherLogsIn(directory: string, depth: number, known: ReadonlySet<string>): Promise<readonly string[]> {
+  const { files } = await logNamesIn(directory, depth).catch(() => logNamesIn(directory, 0)).catch(() => NO_NAMES);
+  const logs: string[] = [];
+  for (const name of files.filter((name) => !known.has(name))) {
+    // A file outside the run must not stop its check.
+    if (await isMessageLog(name).catch(() => false)) logs.push(name);
+  }
+  return logs;
+}
+
+async function isMessageLog(name: string): Promise<boolean> {
+  return await kindOfFile(name) === "log" &&
+    ((NATIVE_NAME.test(name) && await hasLogHeader(name)) ||
+      (await opened(rotationsIn([name]).flat())).some(hasMessages));
+}
+
+/** Leaves out what another argument of the command has `read`. */
+export async function stillSkipped(
+  skipped: readonly SkippedFile[],
+  read: readonly string[],
+): Promise<readonly SkippedFile[]> {
+  const names = new Set(read);
+  const targets = new Set(skipped.some(({ logs }) => logs) ? await Promise.all(read.map(resolve)) : []);
+  const areRead = async (paths: readonly string[]): Promise<boolean> =>
+    paths.length > 0 && (await Promise.all(paths.map(resolve))).every((path) => targets.has(path));
+  const rest: SkippedFile[] = [];
+  for (const one of skipped) {
+    const isRead = one.logs === undefined ? names.has(one.file) : await areRead([one.file]) || await areRead(one.logs);
+    if (!isRead) rest.push(one);
+  }
+  return rest;
+}
+
+function resolve(path: string): Promise<string> {
+  return realpath(path).catch(() => path);
 }
 
 /** A link leaves nothing unchecked if its target is read anyway, or has no messages. */
 async function skippedLinks(links: readonly string[], read: readonly string[]): Promise<readonly SkippedFile[]> {
-  const resolve = (path: string): Promise<string> => realpath(path).catch(() => path);
   const targets = new Set(links.length === 0 ? [] : await Promise.all(read.map(resolve)));
   const skipped: SkippedFile[] = [];
   for (const file of links) {
@@ -195,10 +269,11 @@ function skippedIn(rotations: readonly Rotation[], read: ReadonlySet<string>): r
       }
       if (!hasMessages(one)) {
         const reason = kind === "empty" ? "it is empty" : "it has no Raft messages";
-        return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead) };
+        return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead), isEmpty: true };
       }
       if (!rotation.some(isRead) || !isNative(one) || isHandwritten(one, rotation)) {
-        return { file, reason: OTHER_LOG, mayHoldMessages: true };
+        const lacksHeader = kind === "steps" && one.opening.isProgramOutput && one.opening.clock === null;
+        return { file, reason: lacksHeader ? NO_HEADER : OTHER_LOG, mayHoldMessages: true };
       }
       const advice = isCreatedAgain ? "" : ". If they only restarted, concatenate each node's files, the oldest first";
       return { file, reason: EARLIER_RUN + advice, mayHoldMessages: !isCreatedAgain };

@@ -31,6 +31,10 @@ export interface SkippedFile {
   readonly reason: string;
   /** Whether it may hold, or may have held, messages of the run. The check is then incomplete. */
   readonly mayHoldMessages: boolean;
+  /** Whether it is a file that has no messages. */
+  readonly isEmpty?: boolean;
+  /** If it is a directory, the message logs that were found in it. */
+  readonly logs?: readonly string[];
 }
 
 /** Reads files from any source, and adds the number of bytes read to `count`. */

@@ -24,7 +24,7 @@ import { type JoinedLine, LineJoiner } from "./line_joiner.ts";
 import type { LoggedRpc, RpcForm } from "../logged_rpc.ts";
 import { messagesIn } from "./resolve_rpcs.ts";
 import { dialectOf, translateMessage } from "./raftpb.ts";
-import { parseJsonObjects } from "./struct_json.ts";
+import { elementsOf, parseJsonObjects } from "./struct_json.ts";
 import { inCommonSyntax, parseProtobufText, parseStructs } from "./struct_text.ts";
 import { timeOf } from "./timestamp.ts";
 
@@ -108,7 +108,9 @@ export class ForeignReader implements EventReader {
   #takeJoined({ origin, text }: JoinedLine): readonly LogEvent[] {
     this.#isLineUnknown = false;
     // A prefix may name the receiver, or give the time.
-    const events = this.#takeOne(text.trim() === "" || isOwnDelivery(text) ? text : origin.prefix + text, origin);
+    const whole = text.trim() === "" || isOwnDelivery(text) ? text : origin.prefix + text;
+    // An array after a heading arrives whole, because only the joiner knows that it is not a part of a larger value.
+    const events = elementsOf(whole)?.flatMap((one) => this.#takeOne(one, origin)) ?? this.#takeOne(whole, origin);
     this.latestLines.push({ text, line: origin.line, isUnknown: this.#isLineUnknown });
     return events;
   }

@@ -21,8 +21,12 @@ export class LineJoiner {
   take(text: string, origin: LineOrigin): readonly JoinedLine[] {
     const [open, trimmed] = [this.#open, text.trim()];
     const indent = text.length - text.trimStart().length;
-    const isOpen = open !== null && open.origin.source === origin.source && open.chars < MAX_LINE_CHARS;
-    if (isOpen && (indent > open.indent || /^[}\])]/.test(trimmed))) {
+    // A logger puts its prefix before only the first line of a message, and a collector before each line.
+    const lacksPrefix = open !== null && origin.prefix === "" && open.origin.prefix !== "" &&
+      (open.origin.source ?? "").startsWith(origin.source ?? "");
+    const isOpen = open !== null && (lacksPrefix || open.origin.source === origin.source) &&
+      open.chars < MAX_LINE_CHARS;
+    if (isOpen && (indent > (lacksPrefix ? 0 : open.indent) || /^[}\])]/.test(trimmed))) {
       open.parts.push(trimmed);
       open.chars += trimmed.length;
       return (open.depth += depthOf(trimmed)) > 0 ? [] : this.finish();

@@ -36,6 +36,19 @@ export function parseJsonObjects(line: string): readonly Struct[] {
   return structs;
 }
 
+/** If the line is a JSON array of objects, the text of each. */
+export function elementsOf(line: string): readonly string[] | null {
+  if (!/^\s*\[\s*\{\s*"/.test(line)) return null;
+  const elements: string[] = [];
+  const next = /[\s,]*(?=\{)/y;
+  for (next.lastIndex = line.indexOf("[") + 1; next.test(line);) {
+    const start = next.lastIndex;
+    next.lastIndex = valueEnd(line, start) ?? line.length;
+    elements.push(line.slice(start, next.lastIndex));
+  }
+  return elements;
+}
+
 function parse(text: string): unknown {
   try {
     // Node ids are 64-bit integers, which JSON.parse would round.

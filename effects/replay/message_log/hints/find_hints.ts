@@ -86,7 +86,8 @@ function outlineOf(events: Events): Outline {
   let isPlain = true;
   events.forEach((event) => {
     const { happened, node } = event;
-    logged.add(node);
+    // A header states every voter, also those whose logs are not given.
+    if (!("state" in happened)) logged.add(node);
     if (!isHostInput(event)) addReign(reigns, event);
     isPlain &&= "message" in happened ? happened.reply === undefined : "state" in happened;
   });

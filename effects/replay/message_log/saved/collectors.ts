@@ -19,6 +19,10 @@ export interface Collected {
   readonly isPartial: boolean;
   /** Whether the collector may drop lines, as under a rate limit. A container runtime's own files keep them all. */
   readonly isRelayed?: boolean;
+  /** Whether the program itself may have printed the prefix, so that `source` need not be a process. */
+  readonly mayBeOwn?: boolean;
+  /** Whether journald has split the line here, which strips spaces. */
+  readonly isStripped?: boolean;
 }
 
 /** Docker splits a line after this many bytes. */
@@ -54,6 +58,9 @@ const PREFIXES: readonly RegExp[] = [
   `()${PRECISE_TIME}`,
 ].map((pattern) => new RegExp(`^${pattern}`, "u"));
 
+/** Compose pads every name with at least two spaces, and journalctl adds the process id. */
+const OWN_PREFIX = /\S \| ?$|[^\]]: $/;
+
 const PRECISE_TIMES = new RegExp(PRECISE_TIME, "g");
 
 /** What journalctl prints for a line that is not valid text. */
@@ -67,7 +74,8 @@ export function withoutPrefix(line: string): Collected | null {
     const { 0: prefix, 1: source, groups: { stream = "", tag } = {} } = match;
     const rest = line.slice(prefix.length);
     const parts = BLOB.test(rest) ? null : pattern === PREFIXES.at(-1) ? splitAtInnerTimes(rest, prefix) : [rest];
-    return { parts, prefix, source, at: null, stream, isPartial: tag === "P", isRelayed: tag === undefined };
+    const mayBeOwn = OWN_PREFIX.test(prefix);
+    return { parts, prefix, source, at: null, stream, isPartial: tag === "P", isRelayed: tag === undefined, mayBeOwn };
   }
   return null;
 }
@@ -146,6 +154,7 @@ function readJournal(record: JsonRecord): Collected | null {
     at: Number(micros) / 1_000 || null,
     stream: String(record.PRIORITY),
     isRelayed: true,
+    isStripped: record._LINE_BREAK === "line-max",
     isPartial: record._LINE_BREAK === "line-max" ||
       (record.CONTAINER_PARTIAL_MESSAGE === "true" && record.CONTAINER_PARTIAL_LAST !== "true"),
   };

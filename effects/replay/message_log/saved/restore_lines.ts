@@ -18,6 +18,7 @@ import { valueEnd } from "../native/json_objects.ts";
 import { isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
 import { withoutCodePage } from "./code_page.ts";
 import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
+import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
 
@@ -51,6 +52,7 @@ interface SplitLine {
   readonly first: SavedLine;
   readonly parts: string[];
   chars: number;
+  isStripped?: boolean | undefined;
   /** "open" if a rotation follows the latest part, and "torn" if a rotation seems to have lost parts. */
   seam?: "open" | "torn" | undefined;
 }
@@ -164,6 +166,7 @@ export class LineRestorer {
       line: outer.line,
       prefix: outer.prefix + prefix,
       source: (outer.source ?? "") + source,
+      certainSource: (outer.certainSource ?? "") + (collected.mayBeOwn ? "" : source),
       at: outer.at ?? at,
       isRelayed: outer.isRelayed || isRelayed,
     };
@@ -176,6 +179,7 @@ export class LineRestorer {
       if (split.chars < this.#maxChars) split.parts.push(part);
       split.chars += part.length;
     }
+    split.isStripped ||= collected.isStripped;
     if (isPartial) return void this.#split.set(key, split);
     this.#split.delete(key);
     const { chars, first, parts } = split;
@@ -184,8 +188,10 @@ export class LineRestorer {
     if (splitsCharacter(parts)) {
       return this.#wrapped.push(lossAt(first, "the log driver has split a long line within a character"));
     }
+    const text = split.isStripped ? joinJournalParts(parts) : parts.join("");
+    if (text === null) return this.#wrapped.push(lossAt(first, STRIPPED_SPACES));
     // A terminal adds a carriage return, and journald keeps a message of several lines in one record.
-    for (const one of splitLines(parts.join("").replace(/\r+$/, ""))) this.#unwrap({ ...first, text: one }, depth + 1);
+    for (const one of splitLines(text.replace(/\r+$/, ""))) this.#unwrap({ ...first, text: one }, depth + 1);
   }
 
   #takeWhole(whole: SavedLine): void {

@@ -5,6 +5,8 @@ import type { Interruption, LineOrigin } from "../log_event.ts";
 export interface SavedLine extends LineOrigin {
   /** What the program wrote. */
   readonly text: string;
+  /** The part of `source` that only a collector can have written. */
+  readonly certainSource?: string;
   /** If set, this stands for lines that may be missing, and has no text. Without a source, it concerns all sources. */
   readonly interruption?: Interruption;
   /** Whether the missing line is in the file, but exceeds the limit. */

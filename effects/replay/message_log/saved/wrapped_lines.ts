@@ -4,6 +4,7 @@
 // reader only reports them as cut.
 import * as O from "fp-ts/lib/Option.js";
 import { RECORDED_HEADER_START } from "../native/log_line.ts";
+import { areJournalParts, joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, type SavedLine } from "./saved_line.ts";
 
 const STEP_START = '{"node":';
@@ -71,9 +72,11 @@ export class WrappedLines {
     const isFull = ({ prefix, text }: SavedLine): boolean =>
       prefix.length + text.length >= Math.min(this.#width, MIN_UNTRIMMED_CHARS);
     const isExact = interruptions.length > 0 || parts.slice(0, -1).every(isFull) || isJson(texts.join("\n"));
-    return isExact && !splitsCharacter(texts)
-      ? [{ ...first, text }, ...interruptions]
-      : [lossAt(first, "a line is wrapped, which may have changed its text"), ...interruptions];
+    if (!isExact || splitsCharacter(texts)) {
+      return [lossAt(first, "a line is wrapped, which may have changed its text"), ...interruptions];
+    }
+    const restored = interruptions.length === 0 && areJournalParts(parts) ? joinJournalParts(texts) : text;
+    return [restored === null ? lossAt(first, STRIPPED_SPACES) : { ...first, text: restored }, ...interruptions];
   }
 }
 
