@@ -1,7 +1,6 @@
 /** A shrunk log gives a test that fails with the host's mistake, and passes without it. */
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
-import { type GiveInput, rerun, type StartHost } from "../../docs/examples/host/rerun.ts";
-import { FuzzFailure, fuzzRaft } from "../../effects/testing/sim/mod.ts";
+import { FuzzFailure, fuzzRaft, type GiveInput, rerun, type StartHost } from "../../effects/testing/sim/mod.ts";
 import { MISTAKES, story } from "../replay/hints/host_story.ts";
 import { sharedFile } from "../replay/message_log/recorded_runs.ts";
 import {

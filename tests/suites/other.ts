@@ -27,6 +27,7 @@ import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";
 import "../host/log_to_test_test.ts";
 import "../host/pure_host_test.ts";
+import "../host/rerun_test.ts";
 import "../host/start_host_test.ts";
 import "../host/write_queue_test.ts";
 import "../installing/jsr_test.ts";

@@ -3,6 +3,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
+import type { Findings } from "./findings.ts";
 import { kindOfState } from "./log_fold.ts";
 import type { Message } from "./native/message.ts";
 import type { Node } from "./native/node.ts";
@@ -49,6 +50,13 @@ export interface ScannedStep {
  * ```
  */
 export function scanLog(log: string | Bytes | Iterable<string>): Either<Problem, readonly ScannedStep[]> {
+  return attemptNow(() => scanWithFindings(log).steps);
+}
+
+/** Like {@linkcode scanLog}, but also returns what the checks have found. Throws if the log is invalid. */
+export function scanWithFindings(
+  log: string | Bytes | Iterable<string>,
+): { readonly steps: readonly ScannedStep[]; readonly findings: Findings } {
   const scanned: ScannedStep[] = [];
   const latest = new Map<NodeId, Node>();
   const restarted = new Set<NodeId>();
@@ -65,8 +73,5 @@ export function scanLog(log: string | Bytes | Iterable<string>): Either<Problem,
       }
     },
   });
-  return attemptNow(() => {
-    replayText(log, {}, hooksFor);
-    return scanned;
-  });
+  return { findings: replayText(log, {}, hooksFor).findings, steps: scanned };
 }

@@ -59,6 +59,8 @@ export type { Failure, Pair, RunOutcome, Tally } from "./observe/outcome.ts";
 export type { PlannedEvent, Target } from "../trials/events.ts";
 export type { Plan } from "./plan/plan.ts";
 export { PROFILE_NAMES, type ProfileName, PROFILES } from "./plan/profiles.ts";
+export { rerun } from "../rerun/rerun.ts";
+export type { GiveInput, StartHost, Surroundings } from "../rerun/surroundings.ts";
 export { runPlan } from "./run_plan.ts";
 export type { SeedRange, Seeds } from "./plan/seeds.ts";
 export { type Fails, type ShrinkBudget, shrinkPlan, type Shrunk } from "./plan/shrink.ts";

@@ -1,0 +1,292 @@
+// Repeats one node's steps on a host, records what the host does, and checks that record.
+//
+// The host need not take the recorded steps. It may have been fixed, and its queue may order inputs and reports
+// differently. So the two runs are never compared: only the new one can prove a mistake.
+import * as E from "fp-ts/lib/Either.js";
+import { DEFAULT_OPTIONS, isConfChange, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
+import { isFromPeer, isSelfAddressed } from "../../replay/common/message_origin.ts";
+import { PATIENT_TICK } from "../../replay/edit/run_events.ts";
+import type { Findings } from "../../replay/message_log/findings.ts";
+import { type HostHint, isHostHint } from "../../replay/message_log/hints/host_contract/host_check.ts";
+import { Message } from "../../replay/message_log/native/message.ts";
+import { recordLog } from "../../replay/message_log/native/record_log.ts";
+import { findingsIn } from "../../replay/message_log/read_log.ts";
+import type { ScannedStep } from "../../replay/message_log/scan_log.ts";
+import { orThrow } from "../../runtime/problem.ts";
+import { HostProcess, keyOf, remove } from "./host_process.ts";
+import { type Pace, pollUntil } from "./pace.ts";
+import type { StartHost, Surroundings } from "./surroundings.ts";
+
+/** What all runs of one call of `rerun` share. */
+export interface Trial {
+  readonly start: StartHost;
+  /** Whether the log shows a mistake of the host. */
+  readonly hasMistake: boolean;
+  /** The results of the membership changes, on which all nodes must agree. */
+  readonly changes: Map<string, string>;
+  readonly pace: Pace;
+}
+
+/** The inputs that a host produces by itself, besides the messages that wait for its writes. */
+const REPORTS: readonly Message["type"][] = ["Applied", "ApplyConfChange", "SnapshotStatus", "SnapshotUnavailable"];
+
+const LOOKAHEAD_STEPS = 20;
+const START_TIMEOUT_MS = 2_000;
+
+/** A host that flushes in a loop always has a delay pending. These limit the delays in a row without a result, and all. */
+const MAX_IDLE_DELAYS = 64;
+const MAX_DELAYS = 100_000;
+
+const USE_DELAY = "Replace its timers and its I/O by delay() and store.";
+
+export function hostHintsIn({ hints }: Findings): readonly HostHint[] {
+  return hints.filter(isHostHint);
+}
+
+export class NodeRun {
+  readonly #log = recordLog();
+  readonly #store = new Map<string, unknown>();
+  readonly #errors: unknown[] = [];
+  /** The keys of the peers' messages that the recorded node has accepted, and that the host was given. */
+  readonly #accepted = new Set<string>();
+  /** The broken rules that the log of one node cannot show. */
+  #earlyMessage: string | null = null;
+  #otherChange: string | null = null;
+  /** The host's first state, and its latest. */
+  #states: { readonly first: Node; readonly latest: Node } | null = null;
+  #needsStore = false;
+  #usesStore = false;
+  #hearsPeers = false;
+  #process = new HostProcess();
+
+  constructor(readonly steps: readonly ScannedStep[], readonly trial: Trial) {}
+
+  /** Ends with a crash after at most `maxWrites` of the writes that are still in flight. Returns how many have finished. */
+  async run(maxWrites: number): Promise<number> {
+    try {
+      await this.#restart();
+      for (const [i, step] of this.steps.entries()) {
+        if (step.followsRestart && i === this.steps.length - 1) break;
+        if (step.followsRestart) await this.#finishDelays().then(() => this.#restart());
+        await this.#repeat(step, this.steps.slice(i + 1, i + LOOKAHEAD_STEPS));
+      }
+      let finished = 0;
+      await this.#finishDelays(() => finished++ < maxWrites);
+      const latest = this.#states?.latest;
+      // A host that is about to crash may still owe reports, so only the restart is checked.
+      if (maxWrites === Infinity) await this.#check();
+      await this.#restart();
+      await this.#check();
+      if (maxWrites === Infinity) this.#requireFollowed(latest);
+      return Math.min(finished, maxWrites);
+    } finally {
+      this.#process.hasCrashed = true;
+    }
+  }
+
+  // ---- Driving the host ----
+
+  async #repeat({ before, message, outbox }: ScannedStep, later: readonly ScannedStep[]): Promise<void> {
+    const process = this.#process;
+    const { delays, produced } = process;
+    const key = keyOf(message);
+    const isRestore = message.type === "SnapshotAvailable" && message.index === before.log.snapshot.index;
+    if (isSelfAddressed(message) || isRestore || REPORTS.includes(message.type)) {
+      // The disk is as slow as it was in the log, and finishes writes in the same order.
+      const isEarly = this.trial.hasMistake && later.some((step) => overtakes(message, step.message));
+      if (isEarly && !produced.includes(key)) delays.reverse();
+      await this.#waitUntil(() => produced.includes(key));
+      remove(produced, key);
+    } else if (!remove(produced, key)) {
+      if (isFromPeer(message) && !hasObjection(outbox)) this.#accepted.add(key);
+      await this.#give(message);
+    }
+    // A fixed host must not seem to hang where the log lacks a report.
+    await this.#finishDelays(() => process.ticksGiven - delays[0].tick > before.options.electionTick);
+  }
+
+  async #give(message: Message): Promise<void> {
+    const process = this.#process;
+    // A host that waits for nothing has dropped what it has not stepped, such as a read on a follower.
+    if (process.delays.length === 0 && !this.trial.pace.usesRealTime) process.queued.length = 0;
+    process.queued.push(keyOf(message));
+    if (message.type === "Tick") process.ticksGiven++;
+    let isHandled = false;
+    await this.#call(async () => {
+      await process.give?.(message);
+      isHandled = true;
+    });
+    // The real caller may await each input. Only a report can show that the next one came during the write.
+    if (!this.trial.hasMistake) await this.#finishDelays(() => !isHandled && process.awaitedReport === null);
+  }
+
+  async #waitUntil(isDone: () => boolean): Promise<void> {
+    for (let count = 0; count < MAX_IDLE_DELAYS; count++) {
+      await this.#finishDelays(() => !isDone());
+      if (isDone() || this.#errors.length > 0 || !await this.trial.pace.resumes()) return;
+    }
+  }
+
+  async #finishDelays(isDue: () => boolean = () => true): Promise<void> {
+    const [{ delays }, { pace }] = [this.#process, this.trial];
+    for (let count = 0, idle = 0; delays.length > 0 && idle < MAX_IDLE_DELAYS && isDue(); count++) {
+      if (count === MAX_DELAYS) throw this.#undrivable("it never stops working. Let it rest until its next input.");
+      const [calls, pending] = [pace.calls, delays.length];
+      await this.#call(() => delays.shift()?.finish());
+      idle = pace.calls === calls + 1 && delays.length === pending ? idle + 1 : 0;
+    }
+  }
+
+  /** Lets the host work until it waits. Its result is not awaited, because a request may never end. */
+  async #call(work: () => unknown): Promise<void> {
+    const process = this.#process;
+    new Promise((resolve) => resolve(work())).catch((error) => process.hasCrashed || this.#errors.push(error));
+    await this.trial.pace.settle();
+  }
+
+  async #restart(): Promise<void> {
+    this.#process.hasCrashed = true;
+    const process = this.#process = new HostProcess();
+    const hasEnded = (): boolean => process.give !== null || this.#errors.length > 0;
+    await this.#call(async () => {
+      const give = await this.trial.start(this.#surroundingsOf(process));
+      if (typeof give !== "function") throw this.#undrivable(`start must return a function, got ${typeof give}.`);
+      process.give = give;
+    });
+    for (let count = 0; !hasEnded(); count++) {
+      const isWorking = await pollUntil(() => hasEnded() || process.delays.length > 0, START_TIMEOUT_MS);
+      if (!isWorking || count === MAX_IDLE_DELAYS) {
+        throw this.#undrivable(`start does not finish. It must not wait for a leader or a peer. ${USE_DELAY}`);
+      }
+      await this.#finishDelays(() => process.give === null);
+    }
+  }
+
+  // ---- The host's calls ----
+
+  #surroundingsOf(process: HostProcess): Surroundings {
+    const [{ before: { configuration: { voters }, id } }] = this.steps;
+    const unlessCrashed = <A>(work: () => A): A | undefined => {
+      if (process.hasCrashed) return undefined;
+      this.trial.pace.calls++;
+      return work();
+    };
+    return {
+      id,
+      voters,
+      step: (node, message) => unlessCrashed(() => this.#step(node, message)) ?? step(node, message),
+      store: {
+        get: <Value>(key: string) => this.#store.get(key) as Value | undefined,
+        set: (key, value) =>
+          unlessCrashed(() => {
+            this.#store.set(key, value);
+            this.#usesStore ||= process.give !== null;
+            process.stored();
+          }),
+      },
+      delay: () =>
+        new Promise((finish) => unlessCrashed(() => process.delays.push({ finish, tick: process.ticksGiven }))),
+      send: (json) => unlessCrashed(() => this.#checkSent(json)),
+      fail: (error) => void unlessCrashed(() => this.#errors.push(error)),
+    };
+  }
+
+  #step(before: Node, message: Message): Step {
+    // A peer's message can answer something that only the recorded node has sent. The network then loses it.
+    const isLost = isFromPeer(message) && this.#accepted.has(keyOf(message)) && hasObjection(step(before, message)[1]);
+    const [after, outbox]: Step = isLost ? [before, []] : this.#log.step(before, message);
+    this.#process.stepped(message, outbox);
+    this.#states = { first: this.#states?.first ?? before, latest: after };
+    this.#hearsPeers ||= isFromPeer(message);
+    this.#needsStore ||= outbox.some((effect) => effect.type === "Persist" && effect.sync);
+    if (message.type === "ApplyConfChange") this.#checkChange(before, after);
+    return [after, outbox];
+  }
+
+  #checkSent(json: unknown): void {
+    const message = Message.is(json) ? E.right(json) : Message.decode(json);
+    if (E.isLeft(message)) {
+      this.#errors.push(this.#undrivable(`send needs one message as JSON, got ${JSON.stringify(json)}.`));
+    } else if (this.#process.waitsForWrite(message.right)) {
+      this.#earlyMessage ??= `host-rule-2: the host sends ${keyOf(message.right)} before the write that it waits for.`;
+    }
+  }
+
+  #checkChange({ applied, commit, configuration, log }: Node, after: Node): void {
+    const { changes } = this.trial;
+    const entry = log.slice(Math.max(applied + 1, log.first), commit).find(isConfChange);
+    const key = JSON.stringify([entry?.index, entry?.term, entry?.data.join(), configuration]);
+    const result = JSON.stringify(after.configuration);
+    if ((changes.get(key) ?? result) !== result) {
+      this.#otherChange ??= `host-rule-4: the change at index ${entry?.index} has different results on two nodes.`;
+    }
+    changes.set(key, result);
+  }
+
+  // ---- The verdict ----
+
+  async #check(): Promise<void> {
+    const process = this.#process;
+    // A log shows a node's state only through its next step.
+    const { ticksStepped } = process;
+    await this.#give(PATIENT_TICK);
+    await this.#waitUntil(() => process.ticksStepped > ticksStepped);
+    const [hint] = this.#log.lines.length === 0 ? [] : hostHintsIn(orThrow(findingsIn(this.#log.lines)))
+      .filter(({ finding, kind }) => kind !== "host-rule-6" || finding.mistake.kind === "objection");
+    if (hint === undefined && this.#errors.length > 0) throw this.#errors[0];
+    const breach = hint === undefined
+      ? this.#otherChange ?? (this.#usesStore ? this.#earlyMessage : null)
+      : `${hint.kind}: ${hint.message}. ${hint.cause}`;
+    if (breach === null && process.ticksStepped > ticksStepped) return;
+
+    const { pace } = this.trial;
+    if (pace.usesRealTime || await pace.actsLater()) throw this.#undrivable(`it waits in real time. ${USE_DELAY}`);
+    this.#requireEmptyStart();
+    if (this.#needsStore && this.#store.size === 0) {
+      throw this.#undrivable(`it never calls store.set, so its writes cannot be seen. ${USE_DELAY}`);
+    }
+    if (breach !== null) throw new Error(breach);
+    throw this.#undrivable(`it does not pass a Tick to the given step. Call that step for each input. ${USE_DELAY}`);
+  }
+
+  #requireEmptyStart(): void {
+    if ((this.#states?.first.term ?? 0) === 0) return;
+    throw this.#undrivable("it starts with the data of an earlier run. Keep all its data in store.");
+  }
+
+  /** A host that has not followed the log has not been tested. `latest` is its state at the end of the log. */
+  #requireFollowed(latest: Node | undefined): void {
+    this.#requireEmptyStart();
+    if (this.#accepted.size > 0 && !this.#hearsPeers) {
+      throw this.#undrivable("it steps no message of a peer. If it expects JSON, encode each with peerMessageFor.");
+    }
+    const { after: recorded } = this.steps[this.steps.length - 1];
+    if (latest === undefined || (latest.term >= recorded.term && latest.log.lastIndex >= recorded.log.lastIndex)) {
+      return;
+    }
+    const actual = new Map(Object.entries(latest.options));
+    for (const [name, value] of Object.entries(recorded.options)) {
+      if (name in DEFAULT_OPTIONS && actual.get(name) !== value) {
+        throw this.#undrivable(`its option ${name} must be ${value} as in the log, got ${actual.get(name)}.`);
+      }
+    }
+  }
+
+  #undrivable(reason: string): Error {
+    return new Error(`rerun cannot drive the host of node ${this.steps[0].node}: ${reason}`);
+  }
+}
+
+function hasObjection(outbox: Outbox): boolean {
+  return outbox.some(({ type }) => type === "Refused" || type === "Fault");
+}
+
+/** Whether `message` reports a later write than one that follows it. */
+function overtakes(message: Message, following: Message): boolean {
+  if (message.type === "Persisted" && following.type === "Persisted") {
+    return following.term <= message.term && following.last.term <= message.last.term &&
+      following.last.index < message.last.index;
+  }
+  return message.type === "AppendResponse" && following.type === "AppendResponse" && isSelfAddressed(following) &&
+    following.term === message.term && following.index < message.index;
+}

@@ -1,0 +1,91 @@
+// Chooses the part of a message log that `rerun` repeats, and refuses a log that cannot test a host.
+import type { Bytes } from "../../../core/entry.ts";
+import type { Findings } from "../../replay/message_log/findings.ts";
+import type { HostHint } from "../../replay/message_log/hints/host_contract/host_check.ts";
+import { isSameState } from "../../replay/message_log/native/log_writer.ts";
+import { type ScannedStep, scanWithFindings } from "../../replay/message_log/scan_log.ts";
+import { groupBy } from "../../runtime/group_by.ts";
+import { reasonOf } from "../../runtime/problem.ts";
+import { hostHintsIn, NodeRun, type Trial } from "./node_run.ts";
+import { Pace } from "./pace.ts";
+import type { StartHost } from "./surroundings.ts";
+
+const MAX_WRITES_BEFORE_CRASH = 4;
+
+/**
+ * Feeds a message log to a handwritten host, one node at a time, and rejects if the host throws or breaks the contract
+ * for hosts. `log` is the result of `shrink`, one log of `recordLog`, or the concatenated logs of a cluster's nodes.
+ *
+ * Only what came from outside is taken from the log: messages of peers, ticks, requests, the moments of snapshots, and
+ * crashes. The host itself writes, applies, and restarts from what it has stored. A log that shows a mistake is repeated
+ * up to that mistake, and any other log to its end.
+ *
+ * An error that begins with "rerun cannot" is about the test, and proves no mistake. `docs/guides/replay.md` has an example.
+ */
+export async function rerun(log: string | Bytes | Iterable<string>, start: StartHost): Promise<void> {
+  const { findings, steps } = read(log);
+  const hint = chooseHint(findings);
+  const quoted = hint?.evidence.map(({ line }) => stepAt(steps, findings.story.locate(line).line)) ?? steps;
+  // The peers' later messages answer the mistake, so they would not fit a fixed host.
+  const byNode = groupBy(steps.slice(0, steps.findLastIndex((step) => quoted.includes(step)) + 1), ({ node }) => node);
+  const parts = [...new Set(quoted.map(({ node }) => node).reverse())].map((id) => byNode.get(id) ?? []);
+  for (const [{ before, node }] of parts) {
+    if (before.term > 0) {
+      throw unusable(`it lacks the first start of node ${node}, so its disk is unknown. Record from an empty disk.`);
+    }
+  }
+  if (hint === null) requireEveryStep(findings, parts);
+  const trial: Trial = { start, hasMistake: hint !== null, changes: new Map(), pace: new Pace() };
+  for (const own of parts) {
+    const pending = await new NodeRun(own, trial).run(Infinity);
+    for (let count = 0; count <= Math.min(pending, MAX_WRITES_BEFORE_CRASH); count++) {
+      await new NodeRun(own, trial).run(count);
+    }
+  }
+}
+
+function read(log: string | Bytes | Iterable<string>): ReturnType<typeof scanWithFindings> {
+  let scanned;
+  try {
+    scanned = scanWithFindings(log);
+  } catch (error) {
+    throw unusable(`pass the contents of a log that replay reads (${reasonOf(error)}).`);
+  }
+  if (scanned.findings.log.native !== null && scanned.steps.length > 0) return scanned;
+  throw unusable("it needs the header and the steps that recordLog writes.");
+}
+
+/** The first mistake that a fixed host can avoid, although the log dictates its ticks and its first voters. */
+function chooseHint(findings: Findings): HostHint | null {
+  const hints = hostHintsIn(findings);
+  const hint = hints.find(({ finding, kind }) =>
+    kind !== "host-rule-6" && finding.mistake.kind !== "start-with-other-members"
+  );
+  if (hint !== undefined || hints.length === 0) return hint ?? null;
+  const [{ kind, message }] = hints;
+  const advice = kind === "host-rule-6"
+    ? "The ticks come from the log, so test your timer with fuzzRaft."
+    : "The first voters come from the log, so record with the same list on every node.";
+  throw unusable(`${message}. ${advice}`);
+}
+
+function requireEveryStep({ story }: Findings, parts: readonly (readonly ScannedStep[])[]): void {
+  const advice = "Pass a log with every step.";
+  if (story.losses.length > 0) throw unusable(`${story.losses[0]} ${advice}`);
+  for (const own of parts) {
+    const jump = own.find((step, i) => i > 0 && !step.followsRestart && !isSameState(own[i - 1].after, step.before));
+    if (jump !== undefined) {
+      throw unusable(`steps of node ${jump.node} are missing before line ${jump.line}. ${advice}`);
+    }
+  }
+}
+
+/** The last step on a line, or else the step that follows the state on it. */
+function stepAt(steps: readonly ScannedStep[], line: number): ScannedStep {
+  const later = steps.filter((step) => step.line >= line);
+  return later.length === 0 ? steps[steps.length - 1] : later.reduce((a, b) => b.line <= a.line ? b : a);
+}
+
+function unusable(reason: string): Error {
+  return new Error(`rerun cannot use this log: ${reason}`);
+}
