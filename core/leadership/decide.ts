@@ -5,6 +5,7 @@
 //
 // While the leader lives, leadership moves in three ways:
 // - The leader resigns, because it is asked to, is leaving, or cannot read, write or run its job (`resignation.ts`).
+//   On request, it first polls the voters (`requested_transfer.ts`).
 // - The reducer transfers from a leader that is stalled or outranked, by the condition and priority that this function
 //   returns (`../succession.ts`). It also picks the successor after a resignation.
 // - A follower finds that it would serve far better (`comparison.ts`), and takes over (`challenge.ts`).

@@ -4,10 +4,19 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { PriorityClaim } from "./claim.ts";
+import { heardVoters, inTurn, withoutSlow } from "./contact.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { hasAnsweredSince, reportOf } from "./reach.ts";
 import type { MoveReason } from "./reasons.ts";
-import type { ConnectedMember, Decided, LeadershipEvent, LeadershipView, Leading, ResignAction } from "./view.ts";
+import type {
+  ConnectedMember,
+  Decided,
+  LeadershipEvent,
+  LeadershipView,
+  Leading,
+  OtherVoter,
+  ResignAction,
+} from "./view.ts";
 
 /** A transfer blocks writes, so a leader that serves an application pauses this long between attempts. */
 const RESIGN_PAUSE_MS = 1_000;
@@ -82,16 +91,33 @@ export function seeksSuccessor(state: Resignation, { isJobStuck }: PriorityClaim
   )(view.leading);
 }
 
-/** A resignation that avoids the voters that are leaving or about to be `removed`, unless no other is connected. */
+/** A resignation that cannot wait for a poll. It prefers the voters that were heard recently. */
 export function resign(
   reason: string,
   view: LeadershipView,
   leading: Leading,
   removed: readonly NodeId[] = [],
 ): ResignAction {
-  const staying = stayingVoters(view, leading).map(({ id }) => id).filter((id) => !removed.includes(id));
-  const avoidsAny = removed.length > 0 || staying.length < connectedVoters(view, leading).length;
-  return { type: "Resign", reason, among: avoidsAny && staying.length > 0 ? O.some(staying) : O.none };
+  const successors = possibleSuccessors({ voters: heardVoters(view, leading) }, removed);
+  return { type: "Resign", reason, among: restrictTo(withoutSlow(view, successors), view, leading) };
+}
+
+/** Avoids the voters that are leaving or about to be `removed`, unless no other is connected. */
+export function possibleSuccessors(
+  { voters }: Pick<Leading, "voters">,
+  removed: readonly NodeId[],
+): readonly OtherVoter[] {
+  const staying = voters.filter(({ id, isLeaving }) => !isLeaving && !removed.includes(id));
+  return staying.some(({ silentMs }) => silentMs < Infinity) ? staying : voters;
+}
+
+/** The `among` of a resignation in favor of `voters`. None if the reducer may choose freely. */
+export function restrictTo(
+  voters: readonly OtherVoter[],
+  view: LeadershipView,
+  leading: Leading,
+): ResignAction["among"] {
+  return voters.length === leading.voters.length ? O.none : O.some(inTurn(view.id, voters));
 }
 
 /** A leader before cluster version 8 cannot be told which voters are `removed`, so the request must name a successor. */
@@ -130,7 +156,7 @@ function whyUnfit(
 
 /** Whether another voter could run the application and its job. */
 function hasSuccessor({ jobBonus }: PriorityClaim, view: LeadershipView, leading: Leading): boolean {
-  return stayingVoters(view, leading).some(({ id, isTieBreaker }) =>
+  return availableVoters(view, leading).some(({ id, isTieBreaker }) =>
     !isTieBreaker && (reportOf(view, id)?.priority ?? 0) >= jobBonus
   );
 }
@@ -141,7 +167,7 @@ function hasSuccessor({ jobBonus }: PriorityClaim, view: LeadershipView, leading
  */
 function yieldToReader(state: Resignation, view: LeadershipView, leading: Leading): Option<ResignAction> {
   if (state.canReadState || !mayYield(state, view, leading)) return O.none;
-  const readers = stayingVoters(view, leading)
+  const readers = availableVoters(view, leading)
     .filter(({ appVersion, id, isHealthy }) =>
       isHealthy && reportOf(view, id) !== undefined && appVersion <= leading.appVersion
     )
@@ -158,8 +184,8 @@ function mayYield({ lastTransfer: { at, term } }: Resignation, view: LeadershipV
 /** During a store's rollout, only the older processes can write. */
 function yieldToWriter(state: Resignation, view: LeadershipView, leading: Leading): Option<ResignAction> {
   // A lower priority or a failing job would send leadership straight back.
-  const able = writers(state, view, leading).filter(({ isHealthy, priority, sinceJobFailedMs }) =>
-    isHealthy && priority >= leading.priority && sinceJobFailedMs >= MEMORY_MS
+  const able = writers(state, view, leading).filter(({ id, isHealthy, priority, sinceJobFailedMs }) =>
+    isHealthy && wasHeard(id, view, leading) && priority >= leading.priority && sinceJobFailedMs >= MEMORY_MS
   );
   return able.length > 0 && mayYield(state, view, leading) ? O.some(resignForDeploy(state, able)) : O.none;
 }
@@ -212,6 +238,14 @@ function endPoll(state: Resignation): Resignation {
 function resignForDeploy({ yieldsToWriters }: Resignation, voters: readonly ConnectedMember[]): ResignAction {
   const ordered = voters.toSorted((a, b) => (yieldsToWriters ? a.appVersion - b.appVersion : 0) || b.id - a.id);
   return { type: "Resign", reason: "Deploy" satisfies MoveReason, among: O.some(ordered.map(({ id }) => id)) };
+}
+
+function availableVoters(view: LeadershipView, leading: Leading): readonly ConnectedMember[] {
+  return stayingVoters(view, leading).filter(({ id }) => wasHeard(id, view, leading));
+}
+
+function wasHeard(id: NodeId, view: LeadershipView, leading: Leading): boolean {
+  return heardVoters(view, leading).some((voter) => voter.id === id);
 }
 
 function stayingVoters(view: LeadershipView, leading: Leading): readonly ConnectedMember[] {

@@ -84,6 +84,29 @@ export interface ConnectedMember {
   readonly sinceJobFailedMs: number;
 }
 
+/** Another voter, whether it is connected or not. */
+export interface OtherVoter extends Pick<ConnectedMember, "id" | "isHealthy" | "isLeaving" | "priority"> {
+  /** The last index that it has acknowledged. */
+  readonly match: number;
+  /** The time since its last message. Infinite if its connection has closed. */
+  readonly silentMs: number;
+}
+
+export interface PollAnswer {
+  readonly applied: number;
+  /** A stalled member accepts no transfer. */
+  readonly isStalled: boolean;
+}
+
+/** The probes that were sent for an administrative request. */
+export interface Poll {
+  /** The latest answer of each member. */
+  readonly answers: ReadonlyMap<NodeId, PollAnswer>;
+  readonly elapsedMs: number;
+  /** The request's timeout, counted from the start of the poll. */
+  readonly timeoutMs: number;
+}
+
 /** What only a leader knows. */
 export interface Leading {
   readonly hasAppliedOwnTerm: boolean;
@@ -93,6 +116,7 @@ export interface Leading {
   readonly appVersion: number;
   /** The other members that are connected, including learners. */
   readonly connected: readonly ConnectedMember[];
+  readonly voters: readonly OtherVoter[];
 }
 
 export interface LeadershipView {

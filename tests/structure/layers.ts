@@ -45,6 +45,7 @@ const RUNTIME_LAYERS = [
   "node/requests/",
   "node/leadership/",
   "node/forming/",
+  "node/admin/",
   "node/",
   "backup/",
   "http/",

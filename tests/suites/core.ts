@@ -27,6 +27,7 @@ import "../core/leadership/decide_test.ts";
 import "../core/leadership/holder_test.ts";
 import "../core/leadership/links_test.ts";
 import "../core/leadership/member_change_test.ts";
+import "../core/leadership/requested_transfer_test.ts";
 import "../core/leadership/resignation_test.ts";
 import "../core/leadership/work_test.ts";
 import "../core/lease_test.ts";

@@ -48,6 +48,7 @@ import "../testing/sim/busy/save_window_test.ts";
 import "../testing/sim/checks/change_pauses_test.ts";
 import "../testing/sim/checks/checker_test.ts";
 import "../testing/sim/checks/confirmed_changes_test.ts";
+import "../testing/sim/checks/impaired_member_test.ts";
 import "../testing/sim/checks/planted_test.ts";
 import "../testing/sim/checks/replicas_test.ts";
 import "../testing/sim/checks/values_test.ts";

@@ -1,5 +1,5 @@
 // Implements `RaftNode`, the application's handle on a running node. Writes and reads go straight to their queues.
-// Administrative requests are routed to the leader here.
+// Administrative requests reach the leader through `admin/`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -18,17 +18,15 @@ import { MAY_STREAM } from "./replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
 import { QueryTimeout } from "./replica/apply.ts";
 import { ClientSession } from "./requests/client_session.ts";
-import { supports } from "./state/cluster_record.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
-import { transferBefore } from "../../../core/leadership/member_change.ts";
-import type { PlannedReason } from "../../../core/leadership/reasons.ts";
-import { configurationAfter, explainRejection, validateChanges } from "./forming/membership.ts";
+import { findLeader, isRejected, LeaderCall } from "./admin/leader_call.ts";
+import { requestTransfer, type TransferParts } from "./admin/request_transfer.ts";
+import { explainRejection, validateChanges } from "./forming/membership.ts";
 import { closeGracefully, type PendingWork } from "./graceful_close.ts";
 import type { RunningNode } from "./node.ts";
-import type { PeerRequest, PeerResponses } from "./peers/peer_rpc.ts";
 import type {
   MemberChanges,
   NodeEvent,
@@ -211,29 +209,18 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
-    return this.#transfer(to, "Requested", this.#afterListening(options));
-  }
-
-  #transfer(
-    to: NodeId | undefined,
-    reason: PlannedReason,
-    options: RequestOptions,
-    removed: readonly NodeId[] = [],
-  ): Promise<Either<ProposeError, NodeId>> {
-    const { leadership } = this.#node;
-    const request = { to: O.fromNullable(to), reason, removed };
-    return this.#answered(pipe(
-      this.#findLeader(options),
-      TE.flatMap((leader) =>
-        leader === this.id
-          ? () => leadership.transfer(request, options)
-          : this.#askLeader(leader, leadership.requestFor(leader, request), options)
-      ),
-    ));
+    const request = { to: O.fromNullable(to), reason: "Requested", removed: [] };
+    return this.#answered(() => requestTransfer(this.#adminParts, request, this.#afterListening(options)));
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
-    return this.#answered(this.#changeMembers(changes, this.#afterListening(options)));
+    const { changeRequests, context: { engine }, network, requests } = this.#node;
+    return this.#answered(pipe(
+      TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
+      TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
+      TE.flatMap(() => () => changeRequests.change(changes, this.#afterListening(options))),
+      TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
+    ));
   }
 
   compact(): Promise<number> {
@@ -309,134 +296,18 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   // ---- Requests that only the leader can execute ----
 
-  /** Waits until a leader is known, which may be this node. Fails with `NoLeader` at the deadline. */
-  #findLeader(options: RequestOptions): TaskEither<ProposeError, NodeId> {
-    const { context: { clock, engine, signal }, requests, settings: { requestTimeoutMs, tickMs } } = this.#node;
-    return async () => {
-      const deadline = deadlineOf(clock, options, requestTimeoutMs);
-      while (O.isNone(engine.node.lead)) {
-        const gaveUp = signal.aborted || options.signal?.aborted || clock.now() >= deadline;
-        if (gaveUp) return E.left(requests.rejected("NoLeader"));
-        await wait(tickMs, clock, signal);
-      }
-      return signal.aborted ? E.left(requests.rejected("Aborted")) : E.right(engine.node.lead.value);
-    };
+  get #adminParts(): TransferParts {
+    const { context, leadership, requests, rpc } = this.#node;
+    return { ...context, leadership, requests, rpc };
   }
 
-  /** Sends a request to a remote leader, retrying until the deadline while it is unreachable. */
-  #askLeader<T extends PeerRequest["type"]>(
-    leader: NodeId,
-    request: PeerRequest & { readonly type: T },
-    options: RequestOptions,
-    { retryUnanswered = false }: { readonly retryUnanswered?: boolean } = {},
-  ): TaskEither<ProposeError, PeerResponses[T]> {
-    const { context: { clock, signal }, requests, rpc, settings: { requestTimeoutMs, tickMs } } = this.#node;
-    return async () => {
-      const deadline = deadlineOf(clock, options, requestTimeoutMs);
-      for (let wasUnanswered = false;;) {
-        const response = await rpc.ask<T>(leader, request, options);
-        wasUnanswered ||= O.isNone(response);
-        const mayRetry = O.isNone(response)
-          ? retryUnanswered
-          : E.isLeft(response.value) && response.value.left === "NoLeader";
-        if (!mayRetry || clock.now() + tickMs >= deadline || options.signal?.aborted || signal.aborted) {
-          // The rejection of a retry says nothing about an earlier attempt.
-          if (O.isNone(response) || (wasUnanswered && E.isLeft(response.value))) {
-            return E.left({ type: "Unknown", message: "The leader did not answer." });
-          }
-          return pipe(response.value, E.mapLeft(requests.rejected));
-        }
-        await wait(tickMs, clock, signal);
-      }
-    };
-  }
-
-  #changeMembers(changes: MemberChanges, options: RequestOptions): TaskEither<ProposeError, ConfigurationIds> {
-    const { cluster, confirmation, context: { clock, engine }, membership, network, reads, requests, settings } =
-      this.#node;
-    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
-    const isRemoved = (id: NodeId): boolean => changes.remove?.includes(id) ?? false;
-    const target = (): ConfigurationIds => configurationAfter(engine.node.configuration, changes);
-    // A removed leader cannot confirm a change by a retry, but this node may have applied the change itself.
-    const isCommitted = (leader: NodeId): boolean =>
-      isRemoved(leader) && isRemoved(this.id) &&
-      engine.node.configuration.voters.toSorted().join() === target().voters.toSorted().join();
-    const forward = (leader: NodeId): TaskEither<ProposeError, ConfigurationIds> => {
-      // An older leader has no quorum check and cannot decode the flag.
-      const force = changes.force === true && supports(cluster.versionOf(leader), "forcedChange");
-      // The leader disconnects a node that it removes, so the response may be lost. A retry confirms the removal.
-      const retryUnanswered = isRemoved(this.id);
-      return pipe(
-        this.#askLeader(leader, { type: "Members", changes: { ...changes, force } }, options, { retryUnanswered }),
-        TE.orElseW((error) => error.type === "Unknown" && isCommitted(leader) ? TE.right(null) : TE.left(error)),
-        TE.flatMap(() =>
-          isRemoved(this.id)
-            ? TE.right(target()) // a removed node receives no more entries
-            : pipe(() => reads.ready(options), TE.map((): ConfigurationIds => engine.node.configuration))
-        ),
-      );
-    };
-    return pipe(
-      TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
-      TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
-      TE.flatMap(() => this.#findLeader(options)),
-      TE.flatMap((leader) => this.#leaderFor(changes, leader, options)),
-      TE.flatMap((leader) =>
-        pipe(
-          leader === this.id ? () => membership.change(changes, options) : forward(leader),
-          TE.tap(({ voters }) =>
-            isRemoved(leader) && isRemoved(this.id) ? this.#removalIsKnown(voters, deadline, options) : TE.right(null)
-          ),
-          TE.tapTask(() => () => confirmation.confirm(leader, deadline, options.signal)),
-        )
-      ),
-      TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
-    );
-  }
-
-  /** The node that executes `changes`: a successor if `leader` loses its vote, or `leader` itself if the transfer fails. */
-  #leaderFor(changes: MemberChanges, leader: NodeId, options: RequestOptions): TaskEither<ProposeError, NodeId> {
-    const { context: { engine }, membership } = this.#node;
-    const transfer = transferBefore({
-      leader,
-      voters: engine.node.configuration.voters,
-      removed: changes.remove ?? [],
-      demoted: [...changes.learners?.keys() ?? []],
-    });
-    if (O.isNone(transfer)) return TE.right(leader);
-    const { avoid, isDemotion } = transfer.value;
-    const successor = pipe(
-      () => this.#transfer(undefined, "Removal", options, avoid),
-      TE.orElse(() => TE.right(leader)),
-    );
-    if (!isDemotion || leader !== this.id) return successor;
-    // Programs rely on a leader demoting itself within their own timeout, and with `force` even without a quorum.
-    return pipe(
-      () => membership.prepareForSuccessor(changes, options),
-      TE.flatMap((hasQuorum) => hasQuorum ? successor : TE.right(leader)),
-    );
-  }
-
-  /**
-   * Waits until one of the remaining `voters` reports that this node is removed. If the leader was removed too, they need
-   * its vote until one of them has learned of the change, so the caller must not stop it earlier.
-   */
-  #removalIsKnown(
-    voters: readonly NodeId[],
-    deadline: number,
-    options: RequestOptions,
-  ): TaskEither<ProposeError, null> {
-    const { cluster, context: { clock, signal, system }, settings } = this.#node;
-    return async () => {
-      // Older releases do not report removals.
-      while (
-        supports(system.cluster.version, "record") && !voters.some((id) => cluster.local.removalReporters.has(id))
-      ) {
-        if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return E.left({ type: "Timeout" });
-        await wait(settings.tickMs, clock, signal);
-      }
-      return E.right(null);
-    };
+  /** Retries only a request that was never sent, because a second reset could not be told from the first. */
+  async #forwardReset(leader: NodeId, options: RequestOptions): Promise<Either<ProposeError, unknown>> {
+    const call = new LeaderCall(this.#adminParts, options);
+    for (;;) {
+      const outcome = await call.ask(leader, { type: "ResetTime" }, { isRepeatable: false });
+      if (E.isRight(outcome) || !isRejected(outcome.left, "NoLeader") || !await call.pause()) return outcome;
+    }
   }
 
   /** Asks the leader to reset log time, and resolves with the new time once this node has applied the reset. */
@@ -447,7 +318,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const submit = (leader: NodeId): TaskEither<ProposeError, unknown> =>
       leader === this.id
         ? pipe(() => stamping.reset(), TE.mapLeft(requests.rejected))
-        : this.#askLeader(leader, { type: "ResetTime" }, remaining());
+        : () => this.#forwardReset(leader, remaining());
     const applied = (resetsBefore: number): TaskEither<ProposeError, number> => async () => {
       while (system.time.resets === resetsBefore) {
         if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return E.left({ type: "Timeout" });
@@ -462,7 +333,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         () => requests.rejected("InvalidRequest", "Upgrade every member before resetting log time."),
       ),
       TE.map(() => system.time.resets),
-      TE.tap(() => pipe(this.#findLeader(remaining()), TE.flatMap(submit))),
+      TE.tap(() => pipe(() => findLeader(this.#adminParts, remaining()), TE.flatMap(submit))),
       TE.flatMap(applied),
     );
   }

@@ -21,6 +21,7 @@ import {
 } from "../transport/connection_watcher.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import { isForwarded } from "../wire/message_table.ts";
+import type { ChangeRequests } from "./admin/change_requests.ts";
 import type { ClusterGuard } from "./peers/admission.ts";
 import type { ApplyProgress } from "./replica/apply.ts";
 import type { ClientDirectory } from "./peers/client_directory.ts";
@@ -46,6 +47,7 @@ import type { Writes } from "./requests/writes.ts";
 
 interface InboundParts extends NodeContext {
   readonly applier: ApplyProgress;
+  readonly changeRequests: Pick<ChangeRequests, "serve">;
   readonly clients: ClientDirectory;
   readonly cluster: ClusterGuard;
   readonly confirmation: Pick<Confirmation, "commitEntry">;
@@ -55,7 +57,7 @@ interface InboundParts extends NodeContext {
   readonly integrity: Integrity;
   readonly job: JobRecord;
   readonly leaderWork: Pick<LeaderWork, "hasHadWork">;
-  readonly membership: Pick<Membership<never>, "change" | "move">;
+  readonly membership: Pick<Membership<never>, "move">;
   readonly moves: Moves;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
@@ -209,7 +211,7 @@ export class Inbound implements WatchingHandler {
           return encodeResponse(request.type, failure === null ? E.right(applier.index) : E.left(failure));
         }
         const changed = request.type === "Members"
-          ? await membership.change(request.changes, {})
+          ? await this.#parts.changeRequests.serve(request.changes)
           : await membership.move(request.id, request.address);
         return encodeResponse(request.type, pipe(changed, E.bimap(whyRejected, () => applier.index)));
       }

@@ -27,6 +27,7 @@ import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
 import type { Identity, OpenStorage } from "../storage/storage.ts";
 import type { OpenTransport } from "../transport/transport.ts";
+import { ChangeRequests } from "./admin/change_requests.ts";
 import { ClusterGuard } from "./peers/admission.ts";
 import type { Start } from "./peers/local_state.ts";
 import { RecordUpdates } from "./peers/record_updates.ts";
@@ -141,6 +142,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly leadership: Leadership;
   readonly membership: Membership<Reply>;
   readonly confirmation: Confirmation;
+  readonly changeRequests: ChangeRequests;
   readonly addressChanges: AddressChanges;
   readonly forming: NodeForming;
   readonly selfWatch: ContainedSelfWatch;
@@ -243,6 +245,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Membership, diagnosis and incoming traffic.
     const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
     const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
+    const changeRequests = this.changeRequests = new ChangeRequests({
+      ...context,
+      ...{ cluster, confirmation, leadership, membership, probes, reads, requests, rpc },
+    });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
     this.forming = new NodeForming(
       { ...context, cluster, commands, connections, membership, network, persistence, recordUpdates },
@@ -255,7 +261,19 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.inbound = new Inbound({
       ...context,
       ...{ applier, clients, cluster, integrity, leadership, membership, network, probes, readRounds, selfWatch },
-      ...{ confirmation, connections, disk, job, leaderWork, moves, reads, snapshots, stamping, writes },
+      ...{
+        changeRequests,
+        confirmation,
+        connections,
+        disk,
+        job,
+        leaderWork,
+        moves,
+        reads,
+        snapshots,
+        stamping,
+        writes,
+      },
     });
   }
 
@@ -496,6 +514,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const { events, system } = this.context;
     this.network.updateAddresses();
     this.cluster.recordChanged();
+    this.changeRequests.reconfigured();
     if (!system.changedMembership) return;
     this.forming.view.syncRoster();
     events.emit({ type: "MembershipChanged", configuration, index });
@@ -504,6 +523,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   restored(snapshot: Snapshot, isRepair: boolean): void {
     this.integrity.restored(snapshot.index, isRepair);
     this.writes.snapshotRestored(snapshot);
+    this.changeRequests.restored();
     this.history.restored({ index: snapshot.index, time: this.applier.time });
     this.compaction.restored();
     this.snapshots.restored(snapshot);

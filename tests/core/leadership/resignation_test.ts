@@ -102,7 +102,8 @@ function among([scene, ...removed]: [Scene, ...number[]]): unknown {
 }
 
 table("a requested transfer is restricted", among, [
-  ["not without a cause", [leading({})], null],
+  ["not without a cause", [leading({}, {})], null],
+  ["by a voter that is not connected", [leading({})], [2]],
   ["by a leaver", [leading(LEAVER, {})], [3]],
   ["by a removal", [leading({}, {}), 3], [2]],
   ["also of a voter that is not connected", [leading({}), 3], [2]],

@@ -12,6 +12,7 @@ import type {
   LeadershipEvent,
   LeadershipView,
   Leading,
+  OtherVoter,
   Peer,
   Report,
   Work,
@@ -84,7 +85,11 @@ export function successor(id: number, changes: Partial<ConnectedMember> = {}): C
   return { id, isHealthy: true, priority: 0, sinceJobFailedMs: Infinity, ...role, ...changes };
 }
 
-const LEADING: Leading = {
+export function voter(id: number, changes: Partial<OtherVoter> = {}): OtherVoter {
+  return { id, isHealthy: true, isLeaving: false, priority: 0, match: 10, silentMs: 0, ...changes };
+}
+
+const LEADING: Omit<Leading, "voters"> = {
   hasAppliedOwnTerm: true,
   isTransferring: false,
   isChangingMembers: false,
@@ -96,12 +101,16 @@ const LEADING: Leading = {
 export function viewOf(scene: Scene = {}, now = START): LeadershipView {
   const { configuration = ofVoters(1, 2, 3), id = 1, leads } = scene;
   const reached = configuration.members.filter((other) => other !== id && scene[other] !== null);
+  const connected = leads?.connected ?? LEADING.connected;
+  const voters = configuration.voters.filter((other) => other !== id).map((other) =>
+    voter(other, connected.find((member) => member.id === other) ?? { isHealthy: false, silentMs: Infinity })
+  );
   const idle = { applied: 10, syncingMs: 0, unappliedMs: 0, hasAppliedDurable: true };
   return {
     ...{ now, timing: TIMING, id, term: 5, configuration, pauses: [], speedTests: new Map() },
     ...{ isTieBreaker: false, isOnProbation: false, hasLinkReports: true },
     following: leads ? O.none : O.some(2),
-    leading: leads ? O.some({ ...LEADING, ...leads }) : O.none,
+    leading: leads ? O.some({ ...LEADING, voters, ...leads }) : O.none,
     peers: new Map(reached.map((other) => [other, peerOf(scene[other] ?? {}, now)])),
     ...scene,
     condition: { ...idle, isImpaired: false, isDiskFull: false, ...scene.condition },

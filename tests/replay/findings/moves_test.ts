@@ -47,9 +47,9 @@ for (const [reason, cause, ms, detail] of MOVES) {
 test("the reason of a failed transfer is not given for a later election", async () => {
   const cluster = await new RecordedCluster(3).led();
   const { term } = cluster.node(1).status();
-  cluster.network.cut(1, 2);
+  cluster.network.setFilter((_from, _to, parcel) => parcel.type !== "Message" || parcel.message.type !== "TimeoutNow");
   await cluster.waitFor(cluster.node(1).transferLeadership(2));
-  cluster.network.heal(1, 2);
+  cluster.network.setFilter(() => true);
   await cluster.clock.advance(1_000);
   await cluster.crash(1);
   const reasons = (await cluster.leader()).journal.observations()

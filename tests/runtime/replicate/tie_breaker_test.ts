@@ -109,7 +109,7 @@ describe("a tie-breaker", LANDING, () => {
   it("gives the remaining server a new term if a transfer to the lost one has ended its lease", async () => {
     const { clock, isolate, run, runs, servers } = await started();
     const [{ id }] = runs;
-    isolate(3 - id);
+    runs[0].signal.addEventListener("abort", () => isolate(3 - id)); // the transfer has started
     left(await run(servers[id - 1].node.transferLeadership(3 - id)));
     await clock.advance(2_500); // the leader may try the lost server once more, and then backs off
     assertEquals(runs.map((run) => [run.id, run.signal.aborted]), [[id, true], [id, false]]);

@@ -231,10 +231,15 @@ landingTest(
   "after a transfer to a paused process, the job goes to the third one at once, and the reason is true",
   async () => {
     for (const offset of [1, 2]) {
-      const { clock, leader, machines, run, runs, stores } = await started(() => () => {});
+      const { clock, leader, machines, network, run, runs, stores } = await started(() => () => {});
       const [from, to] = [leader(), (leader() - 1 + offset) % 3 + 1];
       await clock.advance(95); // the target has just answered a heartbeat
-      machines[to - 1].gate.freeze();
+      network.setFilter((_from, id, parcel) => {
+        if (id === to && parcel.type === "Message" && parcel.message.type === "TimeoutNow") {
+          machines[to - 1].gate.freeze();
+        }
+        return true;
+      });
       await run(stores[from - 1].node.transferLeadership(to));
       await clock.advance(300);
       assertEquals(runs.map(({ node }) => node), [from, 6 - from - to]);

@@ -39,9 +39,6 @@ interface MembershipParts<Reply> extends NodeContext {
   readonly requests: Requests;
 }
 
-/** A live voter answers within this many heartbeat intervals. */
-const ANSWER_HEARTBEATS = 2;
-
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
@@ -76,21 +73,6 @@ export class Membership<Reply> {
     }
   }
 
-  /**
-   * Does the slow part of `changes` before a successor executes them, because that allows a forwarded change only its own
-   * default timeout. Resolves with whether a majority of the resulting voters answers. If not, a transfer is of no use.
-   */
-  async prepareForSuccessor(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, boolean>> {
-    const { clock, settings: { heartbeatMs, tickMs }, signal } = this.#parts;
-    const left = this.#timeLeft(options);
-    const caughtUp = await this.#catchUp(changes, left);
-    if (E.isLeft(caughtUp)) return caughtUp;
-    const keepsQuorum = this.#quorumCheck({ ...changes, force: false });
-    const until = clock.now() + ANSWER_HEARTBEATS * heartbeatMs;
-    while (!keepsQuorum() && clock.now() < until && !this.#isOver(left())) await wait(tickMs, clock, signal);
-    return E.right(keepsQuorum());
-  }
-
   /** Call on every tick. */
   tick(at: number): void {
     this.#history = tickHistory(this.#history, this.#parts.engine.node, at);
@@ -121,14 +103,17 @@ export class Membership<Reply> {
 
   async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
     const left = this.#timeLeft(options);
-    const caughtUp = await this.#catchUp(changes, left);
+    // A follower's retry may overlap with its earlier attempt, and only one of them must propose the change.
+    const wasInEffect = isInEffect(changes, this.#parts);
+    const isDone = (): boolean => !wasInEffect && isInEffect(changes, this.#parts);
+    const caughtUp = await this.catchUp(changes, left);
     if (E.isLeft(caughtUp)) return caughtUp;
     const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
-    return await this.#replicate(this.#final(changes), update, left, this.#quorumCheck(changes));
+    return await this.#replicate(this.#final(changes), update, left, this.#quorumCheck(changes), isDone);
   }
 
   /** Adds the new voters as learners, and waits until they may be promoted. */
-  async #catchUp(changes: MemberChanges, left: () => RequestOptions): Promise<Either<ProposeError, void>> {
+  async catchUp(changes: MemberChanges, left: () => RequestOptions): Promise<Either<ProposeError, void>> {
     const { add = new Map<NodeId, Address>(), learners = new Map(), promote = [], remove = [] } = changes;
     const isPromise = learners.size + remove.length === 0;
     for (const [id, address] of [...add, ...promote.map((id) => [id, undefined] as const)]) {
@@ -170,7 +155,13 @@ export class Membership<Reply> {
     }
     const change: Change = { type: isLearner ? "updateNode" : "addLearnerNode", id };
     const promised = new Set(isPromise ? [id] : []);
-    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, left);
+    // An overlapping attempt may add the node first, or even promote it, and this entry would then demote it.
+    const isDone = (): boolean => {
+      const { configuration } = this.#parts.engine.node;
+      const isAdded = system.addresses.get(id) === at && system.cluster.promised.has(id) === isPromise;
+      return isVoter(configuration, id) || (configuration.learners.includes(id) && isAdded);
+    };
+    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, left, undefined, isDone);
   }
 
   /** Replicates a member's new address. Membership is unchanged. */
@@ -219,12 +210,14 @@ export class Membership<Reply> {
     update: RecordUpdate,
     left: () => RequestOptions,
     isSafe: () => boolean = () => true,
+    isDone: () => boolean = () => false,
   ): Promise<Either<ProposeError, ConfigurationIds>> {
     const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     if (changes.length === 0) return E.right(engine.node.configuration);
     const change = memberChange(changes, update, this.#parts.system.cluster.version);
     for (let ticks = 0;;) {
       if (!await this.#settled(left)) return E.left({ type: "Timeout" });
+      if (isDone()) return E.right(engine.node.configuration);
       if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
       if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
       if (this.#isProposing || !isSafe()) {
@@ -302,6 +295,18 @@ export class Membership<Reply> {
     };
     return mayPromote(leader, this.#history, promotion);
   }
+}
+
+/** Whether the members and their addresses on this node are as `changes` would leave them. */
+export function isInEffect(
+  { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
+  { engine: { node: { configuration } }, system: { cluster } }: NodeContext,
+): boolean {
+  return !isJoint(configuration) &&
+    [...add.keys(), ...promote].every((id) => isVoter(configuration, id)) &&
+    [...learners.keys()].every((id) => configuration.learners.includes(id) && !cluster.promised.has(id)) &&
+    [...add, ...learners].every(([id, address]) => cluster.addresses.get(id) === address) &&
+    remove.every((id) => positionOf(configuration, id) < 0);
 }
 
 // ---- Validation ----

@@ -14,6 +14,7 @@ import {
   whyIgnored,
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
+import { decideTransfer, needsPoll } from "../../../../core/leadership/requested_transfer.ts";
 import { resign, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
 import type {
   LeadershipAction,
@@ -35,6 +36,7 @@ import type { Connections } from "./connections.ts";
 import { hasAppliedEarlierTerms } from "./leader_work.ts";
 import { connectedMembers, hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";
 import type { Moves } from "./moves.ts";
+import { poll } from "./poll.ts";
 import type { Transfers } from "./transfers.ts";
 
 interface LeadershipParts extends ViewParts {
@@ -104,12 +106,23 @@ export class Leadership {
 
   /** Carries out a requested transfer. Without `to`, it avoids voters that are leaving or about to be `removed`. */
   transfer(
-    { reason = "Requested", removed, to }: Omit<TransferRequest, "type">,
+    { reason = "Requested", removed = [], to }: Omit<TransferRequest, "type">,
     options: RequestOptions,
   ): Promise<Either<ProposeError, NodeId>> {
-    const view = this.#view();
-    const among = O.isSome(view.leading) ? resign(reason, view, view.leading.value, removed).among : O.none;
-    return this.#parts.transfers.transfer(to, reason, options, among);
+    const [{ engine: { node }, transfers }, view, request] = [this.#parts, this.#view(), { removed, to }];
+    if (node.role !== "leader" || O.isNone(view.leading)) return transfers.transfer(to, reason, options);
+    const current = O.toUndefined(node.own.transfer)?.transferee;
+    if (!needsPoll(request, reason, view.leading.value, current)) {
+      return transfers.transfer(to, reason, options, resign(reason, view, view.leading.value, removed).among);
+    }
+    const voters = view.leading.value.voters.map(({ id }) => id);
+    const targets = (): readonly NodeId[] => O.isSome(to) ? [to.value] : voters;
+    return transfers.transferAfter(
+      request,
+      reason,
+      options,
+      (options) => poll(this.#parts, targets, options, (polled) => decideTransfer(request, polled, this.#view())),
+    );
   }
 
   /** Transfers leadership before a shutdown, to another voter if the first one ends. */

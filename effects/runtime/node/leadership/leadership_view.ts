@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
-import type { ConnectedMember, LeadershipView, Leading } from "../../../../core/leadership/view.ts";
+import type { ConnectedMember, LeadershipView, Leading, OtherVoter } from "../../../../core/leadership/view.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { dateOf } from "../../clock/clock.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
@@ -88,7 +88,18 @@ function leadingOf(parts: ViewParts, node: Leader): Leading {
     priority: node.election.status.priority,
     appVersion: parts.settings.appVersion,
     connected: connectedMembers(parts),
+    voters: node.configuration.members.flatMap((id, position) =>
+      id !== node.id && node.configuration.voters.includes(id)
+        ? [voterOf(parts, id, node.own.progress[position].match)]
+        : []
+    ),
   };
+}
+
+function voterOf({ engine, isLeaving, probes }: ViewParts, id: NodeId, match: number): OtherVoter {
+  const { connected, healthy = false, priority = 0 } = engine.node.election.peers.find(({ peer }) => peer === id) ?? {};
+  const silentMs = connected === false ? Infinity : probes.lastContactMs(id) ?? Infinity;
+  return { id, isHealthy: healthy, isLeaving: isLeaving(id), match, priority, silentMs };
 }
 
 export function connectedMembers(parts: ViewParts): readonly ConnectedMember[] {

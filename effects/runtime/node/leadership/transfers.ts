@@ -4,9 +4,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { RequestedTransfer, TransferVerdict } from "../../../../core/leadership/requested_transfer.ts";
 import type { Ticket } from "../../../../core/message.ts";
 import type { Rejected } from "../../../../core/outbox.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
+import { withAnySignal } from "../../abortable.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import { type Requests, Waiter } from "../requests/requests.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
@@ -24,12 +26,20 @@ interface Transfer {
   readonly waiter: Waiter<NodeId>;
 }
 
+/** A request whose targets have not answered yet. The reducer does not know of it. */
+interface Polling {
+  readonly request: RequestedTransfer;
+  readonly waiter: Waiter<NodeId>;
+  readonly ended: AbortController;
+}
+
 /** The leadership transfers in flight. */
 export class Transfers {
   readonly #parts: TransferParts;
   readonly #transfers = new Map<Ticket, Transfer>();
   /** The target of the latest transfer. The reducer forgets it when it votes for it. */
   #target: NodeId | undefined;
+  #polling: Polling | undefined;
 
   constructor(parts: TransferParts) {
     this.#parts = parts;
@@ -42,20 +52,63 @@ export class Transfers {
     options: RequestOptions,
     among: Option<readonly NodeId[]> = O.none,
   ): Promise<Either<ProposeError, NodeId>> {
-    const { clock, engine, leaderWork, requests, settings, signal } = this.#parts;
+    const { engine, requests, signal } = this.#parts;
     if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
+    const [ticket, waiter] = this.#add(to, reason, options);
+    if (O.isNone(to) || engine.node.configuration.voters.includes(to.value)) this.#replacePolling();
+    this.#start(ticket, to, among);
+    return waiter.answered;
+  }
+
+  /** Starts a transfer once `poll` allows it. Until then, other requests repeat or replace it as they would in the reducer. */
+  async transferAfter(
+    request: RequestedTransfer,
+    reason: string,
+    options: RequestOptions,
+    poll: (options: RequestOptions) => Promise<Option<TransferVerdict>>,
+  ): Promise<Either<ProposeError, NodeId>> {
+    const { requests, signal } = this.#parts;
+    if (signal.aborted) return E.left(requests.rejected("Aborted"));
+    if (this.#polling?.waiter.waits && isSame(this.#polling.request, request)) {
+      return E.left(requests.rejected("AlreadyTransferring"));
+    }
+    const [ticket, waiter] = this.#add(request.to, reason, options);
+    this.#replacePolling();
+    const { ended } = this.#polling = { request, waiter, ended: new AbortController() };
+    const { timeoutMs } = options;
+    const verdict = await withAnySignal([ended.signal, options.signal], (signal) => poll({ signal, timeoutMs }));
+    if (ended.signal.aborted || signal.aborted) return await waiter.answered;
+    this.#polling = undefined;
+    if (O.isNone(verdict)) waiter.reject({ type: "Timeout" });
+    else if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
+    else this.#start(ticket, request.to, verdict.value.among);
+    return await waiter.answered;
+  }
+
+  #replacePolling(): void {
+    this.#polling?.waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
+    this.#polling?.ended.abort();
+    this.#polling = undefined;
+  }
+
+  #add(to: Option<NodeId>, reason: string, options: RequestOptions): readonly [Ticket, Waiter<NodeId>] {
+    const { clock, engine, settings } = this.#parts;
     const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
       options,
       () => ({ type: "Timeout" }),
     );
     const ticket = engine.ticket();
     this.#transfers.set(ticket, { to, reason, waiter });
+    return [ticket, waiter];
+  }
+
+  #start(ticket: Ticket, to: Option<NodeId>, among: Option<readonly NodeId[]>): void {
+    const { engine, leaderWork } = this.#parts;
     if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
     else {
       engine.step({ type: "Resign", ticket, ...O.isSome(among) && { among: among.value } });
       leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
     }
-    return waiter.answered;
   }
 
   reasonOf(ticket: Ticket): string | undefined {
@@ -83,6 +136,7 @@ export class Transfers {
       if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
       else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
     }
+    this.#replacePolling();
   }
 
   /** A shutdown does not wait for members that have gone. */
@@ -104,4 +158,8 @@ export class Transfers {
   close(message: string): void {
     for (const { waiter } of this.#transfers.values()) waiter.reject({ type: "Unknown", message });
   }
+}
+
+function isSame(a: RequestedTransfer, b: RequestedTransfer): boolean {
+  return O.toUndefined(a.to) === O.toUndefined(b.to) && `${a.removed}` === `${b.removed}`;
 }

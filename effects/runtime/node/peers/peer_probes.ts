@@ -11,6 +11,8 @@ import {
   type Trip,
   withTrip,
 } from "../../../../core/leadership/links.ts";
+import { isFit } from "../../../../core/campaign.ts";
+import { isHeard } from "../../../../core/leadership/contact.ts";
 import type { LeadershipState } from "../../../../core/leadership/decide.ts";
 import { silenceLimitMs } from "../../../../core/leadership/fitness.ts";
 import type { Peer } from "../../../../core/leadership/view.ts";
@@ -34,7 +36,7 @@ interface PeerProbesParts extends NodeContext {
 }
 
 /** The first minor version of the handshake that supports `Probe`. */
-const PROBES_SINCE_MINOR = 3;
+export const PROBES_SINCE_MINOR = 3;
 /** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
 const JITTER_MS = 20;
 /** After this silence, the timers that follow the loss of a member have run out, so it need not be checked on every tick. */
@@ -191,14 +193,18 @@ export class PeerProbes {
     const { cluster, engine, signal } = this.#parts;
     const probed = this.#peers.get(peer);
     const { isEligible = true, priority: claimed = 0 } = probed?.report ?? {};
-    const priority = this.#directions.demoted.includes(peer) ? 0 : claimed;
+    // The reducer must not start a transfer to an unheard peer. That peer may only be blocked, so it stays healthy unless
+    // the reducer is looking for any successor.
+    const isUnheard = this.#isUnheard(peer, now);
+    const isSkipped = isUnheard && (this.#needsNewTerm || engine.node.election.status.stalled || !isFit(engine.node));
+    const priority = isUnheard || this.#directions.demoted.includes(peer) ? 0 : claimed;
     // Only a leader hears from its peers in every heartbeat interval.
     const isSilent = engine.node.role === "leader" &&
       now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
     const isWilling = (isEligible || this.#isLastResort(peer)) && !this.#parts.isLeaving(peer);
     const isOpen = this.#inbound.get(peer);
     const isGone = isOpen === false && this.timing.waits.isLong;
-    const healthy = isWilling && !isSilent && !isGone && probed?.keepsUp !== false;
+    const healthy = isWilling && !isSilent && !isSkipped && !isGone && probed?.keepsUp !== false;
     const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
       !cluster.isRefused(peer);
     const connected = isOpen === true && !isReady ? undefined : isOpen;
@@ -214,6 +220,14 @@ export class PeerProbes {
       promiseMs,
       ...connected !== undefined && { connected },
     });
+  }
+
+  /** Whether a leader with a long timeout has heard other voters recently, but not `peer`. */
+  #isUnheard(peer: NodeId, now: number): boolean {
+    const { cluster, engine: { node } } = this.#parts;
+    if (node.role !== "leader" || !this.timing.waits.isLong) return false;
+    const silentMs = (id: NodeId): number => now - cluster.heardAt(id);
+    return !isHeard(silentMs(peer), node.configuration.voters.map(silentMs), this.timing);
   }
 
   /**

@@ -3,8 +3,10 @@
 //
 // The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its
 // vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted.
+// A test may instead declare one member `impaired`, which excuses nothing, and may watch a transfer as an empty change.
 // Only plans with `STRICT_CHANGES` have this check.
 import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Check } from "../../../replay/checks/check.ts";
 import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
@@ -36,6 +38,8 @@ interface Watched {
 export class ChangePauses implements Check {
   readonly name: string = CHANGE_PAUSES_BRIEFLY;
   readonly counted = { excused: 0, verified: 0 };
+  /** A member that is slow, silent or stopped. The others must not wait for it, not even for its state machine. */
+  impaired: NodeId | null = null;
   readonly #world: CheckedWorld;
   #watched: readonly Watched[] = [];
 
@@ -44,7 +48,7 @@ export class ChangePauses implements Check {
   }
 
   /** Watches the cluster while `change` makes `changes`, and afterwards until it serves. */
-  async during(changes: MemberChanges, change: () => Promise<void>): Promise<void> {
+  async during<A>(changes: MemberChanges, change: () => Promise<A>): Promise<A> {
     const { configuration, plan } = this.#world;
     const keepsVote = (id: number): boolean => !changes.remove?.includes(id) && !changes.learners?.has(id);
     // Only a voter can be a leader's successor, so a change that replaces all voters takes an election.
@@ -52,8 +56,9 @@ export class ChangePauses implements Check {
     const watched = { allowedMs, hasEnded: false, hasServed: false, pauseMs: 0, waitedAt: null };
     this.#watched = [...this.#watched, watched];
     this.stepped();
-    await change();
+    const outcome = await change();
     watched.hasEnded = true;
+    return outcome;
   }
 
   stepped(): void {
@@ -76,7 +81,8 @@ export class ChangePauses implements Check {
     const { clock, up } = this.#world;
     const now = clock.now();
     watched.pauseMs += now - (watched.waitedAt ?? now);
-    watched.waitedAt = up.some(({ node }) => node !== null && node.applied < node.commit) ? null : now;
+    const isApplying = up.some(({ id, node }) => id !== this.impaired && node !== null && node.applied < node.commit);
+    watched.waitedAt = isApplying ? null : now;
     if (watched.pauseMs <= watched.allowedMs) return;
     const [pauseMs, allowedMs] = [watched.pauseMs, watched.allowedMs].map(Math.round);
     this.#world.fail(

@@ -12,10 +12,10 @@
 // same without one. The changes that a cluster makes by itself have no caller, and are not checked.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type ConfigurationIds, isJoint } from "../../../../core/configuration.ts";
+import { isJoint } from "../../../../core/configuration.ts";
 import { isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { Check, Stepped } from "../../../replay/checks/check.ts";
-import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
+import type { MemberChanges, ProposeError } from "../../../runtime/node/contract/raft_node.ts";
 import { commitOf, inspectDisk } from "../simulated_host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "../nemesis/faulty_world.ts";
 import { STRICT_CHANGES } from "../plan/plan.ts";
@@ -54,13 +54,19 @@ export class ConfirmedChanges implements Check {
   }
 
   /** Asks `host` for a change, and checks a success at the moment at which the caller learns of it. */
-  async change(host: SimulatedHost, changes: MemberChanges, timeoutMs: number): Promise<void> {
+  async change(
+    host: SimulatedHost,
+    changes: MemberChanges,
+    timeoutMs: number,
+    report?: (outcome: Either<ProposeError, unknown>) => void,
+  ): Promise<void> {
     const [{ raft }, world] = [host, this.#world];
     if (raft === null) return;
     const [startedAt, termAtStart] = [world.clock.now(), world.leader?.node?.term ?? 0];
     let hasStopped = false;
     void raft.stopped.then(() => hasStopped = true);
-    const outcome: Either<unknown, ConfigurationIds> = await raft.changeMembers(changes, { timeoutMs });
+    const outcome = await raft.changeMembers(changes, { timeoutMs });
+    report?.(outcome);
     if (E.isLeft(outcome)) return;
     const voters = outcome.right.voters.toSorted((a, b) => a - b);
     const change = this.#applied.findLast((one) => `${one.voters}` === `${voters}`);

@@ -1,4 +1,5 @@
 // Faults that leave a node running: hangs, wrong clocks and failed leadership transfers.
+import * as O from "fp-ts/lib/Option.js";
 import type { EventOf } from "../../trials/events.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 
@@ -53,7 +54,7 @@ export async function setWrongClock(
   await world.sleep(5 * Math.max(1_000, 2 * world.plan.electionMs));
 }
 
-/** Transfers leadership to a node that does not receive the leader's messages. */
+/** Transfers leadership to a node that answers the leader's poll, and then receives no more of its messages. */
 export async function failTransfer(
   world: FaultyWorld,
   target: SimulatedHost,
@@ -62,8 +63,13 @@ export async function failTransfer(
   const { leader, links } = world;
   if (leader === null || leader.raft === null || leader === target) return;
   world.note({ ...event, node: target.id });
+  const endsAt = world.clock.now() + event.forMs;
+  let hasEnded = false;
+  world.watch(leader.raft.transferLeadership(target.id).then(() => hasEnded = true));
+  const isPolling = (): boolean => !hasEnded && leader.node?.role === "leader" && O.isNone(leader.node.own.transfer);
+  // `TimeoutNow` is still in flight after the shortest delay.
+  while (isPolling() && world.clock.now() < endsAt) await world.sleep(Math.max(0.1, world.plan.faults.delayMs[0]));
   const heal = links.begin((from, to) => from === leader.id && to === target.id ? { isCut: true } : {});
-  world.watch(leader.raft.transferLeadership(target.id));
-  await world.sleep(event.forMs);
+  await world.sleep(Math.max(0, endsAt - world.clock.now()));
   heal();
 }

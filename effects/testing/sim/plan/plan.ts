@@ -33,3 +33,6 @@ export interface Plan {
  * an earlier release must not fail one of those.
  */
 export const STRICT_CHANGES: unique symbol = Symbol("raftfold.strictChanges");
+
+/** Marks a plan of raftfold's own tests whose nodes keep the default request timeout, whatever their `electionMs` is. */
+export const DEFAULT_REQUEST_TIMEOUT: unique symbol = Symbol("raftfold.defaultRequestTimeout");

@@ -13,6 +13,7 @@ import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { scenarioOf } from "../lasting/scenario.ts";
+import { DEFAULT_REQUEST_TIMEOUT } from "../plan/plan.ts";
 import type { SimHost } from "../workload.ts";
 import { faultyMachine } from "./component_faults.ts";
 import { type ByteLocation, haveSameFiles } from "./corruption.ts";
@@ -119,7 +120,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       logger: { log: (level, ...event) => level === "error" && !process.isDead && this.#loggedError(...event) },
       electionMs: timeScale * plan.electionMs,
       heartbeatMs: timeScale * plan.heartbeatMs,
-      requestTimeoutMs: 4 * timeScale * plan.electionMs,
+      ...!(DEFAULT_REQUEST_TIMEOUT in plan) && { requestTimeoutMs: 4 * timeScale * plan.electionMs },
       leaderPriority: this.priority,
       integrityCheckMs: 20 * plan.electionMs,
       leaseReads: plan.leaseReads,

@@ -96,7 +96,9 @@ describe("whileLeader", LANDING, () => {
     const cluster = await ledByNode1();
     const workers = new Workers(cluster);
     await cluster.clock.advance(500);
-    await cluster.stop(3);
+    cluster.network.setFilter((_from, to, parcel) =>
+      to !== 3 || parcel.type !== "Message" || parcel.message.type !== "TimeoutNow"
+    );
     left(await cluster.waitFor(cluster.node(1).transferLeadership(3)));
     await cluster.clock.advance(1_000);
     assertEquals([workers.active.size, workers.maxActive], [1, 1]);

@@ -38,6 +38,7 @@ class Parts {
     timing: TIMING,
     peers: viewOf({ id: 2 }).peers as ReadonlyMap<number, Peer>,
     reportOf: (id: number) => this.reports.get(id),
+    lastContactMs: (id: number) => 10 * id,
     follow: () => this.decisions++,
   };
   settings = { appVersion: 1, leaderPriority: 0, leaseReads: false, waits: TIMING.waits };
@@ -101,8 +102,9 @@ const NEW_LEADER = {
 
 function leadingOf(node: Node): object {
   const { following, leading } = viewAfter(becomes(node));
-  const { connected, ...rest } = O.toUndefined(leading)!;
+  const { connected, voters, ...rest } = O.toUndefined(leading)!;
   assertEquals([following, connected.map(({ id }) => id)], [O.none, [1, 3]]);
+  assertEquals(voters.map(({ id, silentMs }) => [id, silentMs]), [[1, 10], [3, 30]]);
   return difference(NEW_LEADER, rest);
 }
 

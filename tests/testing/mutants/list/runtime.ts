@@ -83,7 +83,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "change-known-only-to-the-leader",
     area: "shell",
-    file: "effects/runtime/node/api.ts",
+    file: "effects/runtime/node/admin/change_requests.ts",
     find: "confirmation.confirm(leader, deadline, options.signal)",
     replace: "Promise.resolve()",
     description: "A membership change succeeds before the other voters know that it is committed.",

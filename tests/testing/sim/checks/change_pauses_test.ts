@@ -1,41 +1,13 @@
 // Every kind of membership change pauses a healthy cluster only briefly, whichever node is asked for it.
 import { assertEquals, assertGreater } from "@std/assert";
-import type { MemberChanges } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import { runPlan as runUsersPlan, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { CHANGE_PAUSES_BRIEFLY } from "../../../../effects/testing/sim/checks/change_pauses.ts";
-import { addressOf } from "../../../../effects/testing/sim/simulated_host/environment.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
 import { runPlan, withStrictChanges } from "../strict_changes.ts";
-
-/** The three voters, a learner, and a running node that is not a member. */
-type Ids = Record<"leader" | "first" | "second" | "learner" | "newcomer", number>;
-
-const at = (...ids: number[]) => new Map(ids.map((id) => [id, addressOf(id)]));
-
-const KINDS: Readonly<Record<string, (ids: Ids) => MemberChanges>> = {
-  "add a voter": ({ newcomer }) => ({ add: at(newcomer) }),
-  "add a learner": ({ newcomer }) => ({ learners: at(newcomer) }),
-  "promote a learner": ({ learner }) => ({ promote: [learner] }),
-  "remove a learner": ({ learner }) => ({ remove: [learner] }),
-  "remove a follower": ({ first }) => ({ remove: [first] }),
-  "demote a follower": ({ first }) => ({ learners: at(first) }),
-  "remove the leader": ({ leader }) => ({ remove: [leader] }),
-  "demote the leader": ({ leader }) => ({ learners: at(leader) }),
-  "replace the leader": ({ leader, newcomer }) => ({ add: at(newcomer), remove: [leader] }),
-  "demote the leader for a newcomer": ({ leader, newcomer }) => ({ add: at(newcomer), learners: at(leader) }),
-  "swap the leader and a learner": ({ leader, learner }) => ({ learners: at(leader), promote: [learner] }),
-  "demote the leader and a follower": ({ first, leader }) => ({ learners: at(leader, first) }),
-  "demote the leader, remove a follower": ({ leader, second }) => ({ learners: at(leader), remove: [second] }),
-  "remove the leader, demote the first follower": ({ first, leader }) => ({ learners: at(first), remove: [leader] }),
-  "remove the leader, demote the second one": ({ leader, second }) => ({ learners: at(second), remove: [leader] }),
-  "demote every voter": ({ first, leader, learner, second }) => ({
-    learners: at(leader, first, second),
-    promote: [learner],
-  }),
-};
+import { at, type Ids, KINDS } from "./change_kinds.ts";
 
 async function tryChange(kind: string, asked: keyof Ids, seed: number): Promise<void> {
   const world = new World(counterApp, withStrictChanges(planOf([], { seed })), {});

@@ -1,0 +1,188 @@
+// Routes membership changes to the leader, and retries them without applying one twice.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { type ConfigurationIds, isJoint } from "../../../../core/configuration.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import { wait } from "../../clock/clock.ts";
+import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
+import type { Confirmation } from "../forming/confirmation.ts";
+import { configurationAfter, isInEffect } from "../forming/membership.ts";
+import type { Reads } from "../requests/reads.ts";
+import { isFormerMember, supports } from "../state/cluster_record.ts";
+import { deadlineOf } from "../state/engine.ts";
+import { type BeforeChangeParts, demotes, planTransfer } from "./before_change.ts";
+import { findLeader, isRejected, LeaderCall } from "./leader_call.ts";
+import { requestTransfer } from "./request_transfer.ts";
+
+interface ChangeRequestsParts extends BeforeChangeParts {
+  readonly confirmation: Confirmation;
+  readonly reads: Reads;
+}
+
+interface PendingChange {
+  readonly changes: MemberChanges;
+  /** Whether this node has seen the change take effect. Another change may have undone it since. */
+  wasApplied: boolean;
+  /** Whether this node has skipped entries, among which the change may have been applied and undone. */
+  hasSkipped: boolean;
+}
+
+export class ChangeRequests {
+  readonly #parts: ChangeRequestsParts;
+  readonly #pending = new Set<PendingChange>();
+
+  constructor(parts: ChangeRequestsParts) {
+    this.#parts = parts;
+  }
+
+  /** Makes a change for this node's own caller, and waits until it would outlast the leader. */
+  async change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
+    const { clock, confirmation, engine, identity, reads, settings } = this.#parts;
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
+    const executed = await this.#execute(changes, options);
+    if (E.isLeft(executed)) return executed;
+    const leader = executed.right;
+    let configuration: ConfigurationIds = engine.node.configuration;
+    if (leader !== identity.id && removes(changes, identity.id)) {
+      configuration = configurationAfter(configuration, changes); // a removed node receives no more entries
+    } else if (leader !== identity.id) {
+      const applied = await reads.ready(options);
+      // The read may fail for want of a leader. The change is complete, so it must not be reported as rejected.
+      if (E.isLeft(applied) && !isInEffect(changes, this.#parts)) {
+        return E.left(applied.left.type === "Rejected" ? { type: "Timeout" } : applied.left);
+      }
+      configuration = engine.node.configuration;
+    }
+    const removesBoth = removes(changes, leader) && removes(changes, identity.id);
+    if (removesBoth && !await this.#isRemovalKnown(configuration.voters, deadline, options)) {
+      return E.left({ type: "Timeout" });
+    }
+    await confirmation.confirm(leader, deadline, options.signal);
+    return E.right(configuration);
+  }
+
+  /** Makes a change that a peer has forwarded. The peer may have left it to this leader to find a successor. */
+  serve(changes: MemberChanges): Promise<Either<ProposeError, unknown>> {
+    const { engine: { node }, membership } = this.#parts;
+    const isDemoted = node.role === "leader" && demotes(this.#parts, changes, node.id);
+    return isDemoted ? this.#execute(changes, {}) : membership.change(changes, {});
+  }
+
+  /** Call after each configuration change. */
+  reconfigured(): void {
+    for (const pending of this.#pending) pending.wasApplied ||= isInEffect(pending.changes, this.#parts);
+  }
+
+  /** Call after restoring a snapshot. */
+  restored(): void {
+    for (const pending of this.#pending) pending.hasSkipped = true;
+  }
+
+  /** Resolves with the leader that has completed the change. */
+  async #execute(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, NodeId>> {
+    const leader = await findLeader(this.#parts, options);
+    if (E.isLeft(leader)) return leader;
+    const pending = { changes, wasApplied: false, hasSkipped: false };
+    this.#pending.add(pending);
+    return await this.#attempts(pending, leader.right, options).finally(() => this.#pending.delete(pending));
+  }
+
+  async #attempts(
+    pending: PendingChange,
+    first: NodeId,
+    options: RequestOptions,
+  ): Promise<Either<ProposeError, NodeId>> {
+    const [{ engine, identity }, { changes }] = [this.#parts, pending];
+    let call = new LeaderCall(this.#parts, options);
+    // A failed transfer pauses writes, so each term gets only one.
+    let preparedTerm = 0;
+    for (let leader = first, isRetry = false;; isRetry = true) {
+      if (preparedTerm !== engine.node.term) {
+        preparedTerm = engine.node.term;
+        const avoid = await this.#prepare(changes, leader, call);
+        if (E.isLeft(avoid)) return call.fail(avoid.left);
+        if (O.isSome(avoid.right)) {
+          const request = { to: O.none, reason: "Removal", removed: avoid.right.value };
+          const successor = await requestTransfer(this.#parts, request, call.remaining);
+          if (E.isRight(successor)) leader = successor.right;
+          // The change has its whole timeout after the transfer, so that it succeeds even if the transfer times out.
+          if (!isRetry) call = new LeaderCall(this.#parts, options);
+        } else leader = O.toUndefined(engine.node.lead) ?? leader;
+      }
+      const outcome = await this.#submit(changes, leader, call);
+      if (E.isRight(outcome)) return E.right(leader);
+      const error = outcome.left;
+      const isLost = leader !== identity.id && (error.type === "Unknown" || isRejected(error, "NoLeader"));
+      // A successor may return leadership, for example to a higher priority.
+      const hasMoved = (leader !== first || call.wasUnanswered) &&
+        isRejected(error, "SteppedDown", "TransferInProgress");
+      const mayRetry = (isLost || hasMoved) && await call.pause() && await this.#mayRepeat(pending, leader, call);
+      if (call.wasUnanswered && this.#isComplete(pending, leader)) return E.right(leader);
+      if (!mayRetry) return call.fail(error);
+      // A removed node no longer follows the leader, but can still ask it.
+      leader = O.toUndefined(engine.node.lead) ?? leader;
+    }
+  }
+
+  /** Like `planTransfer`. A follower can see new voters catch up only after the leader has added them as learners. */
+  async #prepare(changes: MemberChanges, leader: NodeId, call: LeaderCall): ReturnType<typeof planTransfer> {
+    const { configuration: { members }, id: self } = this.#parts.engine.node;
+    const learners = new Map([...changes.add ?? []].filter(([id]) => !members.includes(id)));
+    if (leader !== self && learners.size > 0 && demotes(this.#parts, changes, leader)) {
+      const added = await this.#execute({ learners }, call.remaining);
+      if (E.isLeft(added)) return added;
+    }
+    return await planTransfer(this.#parts, changes, leader, call);
+  }
+
+  #submit(changes: MemberChanges, leader: NodeId, call: LeaderCall): Promise<Either<ProposeError, unknown>> {
+    const { cluster, identity, membership } = this.#parts;
+    if (leader === identity.id) return membership.change(changes, call.remaining);
+    // An older leader has no quorum check and cannot decode the flag.
+    const force = changes.force === true && supports(cluster.versionOf(leader), "forcedChange");
+    return call.ask(leader, { type: "Members", changes: { ...changes, force } });
+  }
+
+  /** Waits until this node has applied whatever an unanswered attempt has proposed. Returns whether a retry is safe. */
+  async #mayRepeat(pending: PendingChange, leader: NodeId, call: LeaderCall): Promise<boolean> {
+    const { clock, confirmation, engine, identity, reads, system } = this.#parts;
+    // The leader disconnects a node that it removes, so only a retry can confirm that removal.
+    if (!call.wasUnanswered || removes(pending.changes, identity.id)) return true;
+    while (!pending.wasApplied) {
+      // A read alone would miss an entry that is not committed yet.
+      await confirmation.confirm(leader, clock.now() + call.remaining.timeoutMs, call.remaining.signal);
+      if (E.isRight(await reads.ready(call.remaining)) && !isJoint(engine.node.configuration)) break;
+      if (!await call.pause()) return false;
+    }
+    this.reconfigured();
+    // An operator cancels a change by removing its new learner.
+    const isCanceled = [...pending.changes.add?.keys() ?? []].some((id) => isFormerMember(system.cluster, id));
+    return !pending.hasSkipped && !isCanceled && call.remaining.timeoutMs > 0;
+  }
+
+  /** A removed leader cannot confirm a change, and a node that is removed with it may see only the joint configuration. */
+  #isComplete({ changes, wasApplied }: PendingChange, leader: NodeId): boolean {
+    const { configuration, id } = this.#parts.engine.node;
+    return wasApplied || (removes(changes, leader) && removes(changes, id) &&
+      `${configuration.voters.toSorted()}` === `${configurationAfter(configuration, changes).voters.toSorted()}`);
+  }
+
+  /**
+   * Waits until one of the remaining `voters` reports that this node is removed. If the leader was removed too, they need
+   * its vote until one of them has learned of the change, so the caller must not stop it earlier.
+   */
+  async #isRemovalKnown(voters: readonly NodeId[], deadline: number, options: RequestOptions): Promise<boolean> {
+    const { clock, cluster, settings, signal, system } = this.#parts;
+    // Older releases do not report removals.
+    while (supports(system.cluster.version, "record") && !voters.some((id) => cluster.local.removalReporters.has(id))) {
+      if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return false;
+      await wait(settings.tickMs, clock, signal);
+    }
+    return true;
+  }
+}
+
+function removes({ remove = [] }: MemberChanges, id: NodeId): boolean {
+  return remove.includes(id);
+}

@@ -1,0 +1,43 @@
+// Routes a requested leadership transfer to the leader.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
+import type { Leadership } from "../leadership/leadership.ts";
+import type { TransferRequest } from "../peers/peer_rpc.ts";
+import { findLeader, isRejected, LeaderCall, type LeaderCallParts } from "./leader_call.ts";
+
+export interface TransferParts extends LeaderCallParts {
+  readonly leadership: Leadership;
+}
+
+/** Resolves with the new leader. */
+export async function requestTransfer(
+  parts: TransferParts,
+  request: Required<Omit<TransferRequest, "type">>,
+  options: RequestOptions,
+): Promise<Either<ProposeError, NodeId>> {
+  const { clock, identity, leadership, settings: { electionMs, tickMs } } = parts;
+  const first = await findLeader(parts, options);
+  if (E.isLeft(first)) return first;
+  const call = new LeaderCall(parts, options);
+  // A transfer ends after an election timeout. A retry that arrived later would start another, and pause writes again.
+  const lastRetryAt = clock.now() + electionMs - 3 * tickMs;
+  for (let leader = first.right;;) {
+    const outcome = leader === identity.id
+      ? await leadership.transfer(request, call.remaining)
+      : await call.ask(leader, leadership.requestFor(leader, request));
+    if (E.isRight(outcome)) return outcome;
+    const error = outcome.left;
+    const isInFlight = call.wasUnanswered && isRejected(error, "AlreadyTransferring") && clock.now() < lastRetryAt;
+    const mayRetry = leader !== identity.id &&
+      (error.type === "Unknown" || isRejected(error, "NoLeader") || isInFlight);
+    if (!mayRetry || !await call.pause()) return call.fail(error);
+    const next = await findLeader(parts, call.remaining);
+    if (E.isLeft(next)) return call.fail(next.left);
+    leader = next.right;
+    // Only the answer may have been lost, and leadership must not move twice.
+    if (leader !== first.right && (O.isNone(request.to) || leader === request.to.value)) return next;
+  }
+}

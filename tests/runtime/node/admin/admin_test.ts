@@ -1,0 +1,114 @@
+// Transfers and demotions while other members are silent or apply slowly.
+import { assertEquals, assertLess, assertObjectMatch } from "@std/assert";
+import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { left, right } from "../../../support/either.ts";
+import { landingTest } from "../../../support/tiers.ts";
+import { type Cluster, type Wishes, withCluster } from "../cluster.ts";
+
+const LONG = { electionMs: 30_000, heartbeatMs: 1_000 };
+const DEMOTION = { learners: new Map([[1, "node-1"]]) };
+
+/** Node 1 leads. */
+function clusterTest(name: string, wishes: Wishes, test: (cluster: Cluster) => Promise<void>): void {
+  landingTest(name, () =>
+    withCluster(3, wishes, async (cluster) => {
+      right(await cluster.waitFor(cluster.node(1).transferLeadership(1, { timeoutMs: 200_000 })));
+      await cluster.clock.advance(1_500);
+      await test(cluster);
+    }));
+}
+
+async function assertServes(cluster: Cluster, id: number): Promise<void> {
+  const startedAt = cluster.clock.now();
+  right(await cluster.waitFor(cluster.node(id).propose(1)));
+  assertLess(cluster.clock.now() - startedAt, 100);
+}
+
+for (const asked of [1, 2]) {
+  clusterTest(`the leader works until its target returns, if node ${asked} is asked`, LONG, async (cluster) => {
+    let isWorking = false;
+    void cluster.node(1).whileLeader(async (signal) => {
+      isWorking = true;
+      await wait(100_000, cluster.clock, signal);
+      isWorking = false;
+    });
+    await cluster.stop(3);
+    const outcome = cluster.node(asked).transferLeadership(3, { timeoutMs: 20_000 });
+    await cluster.clock.advance(12_000);
+    await assertServes(cluster, 2);
+    assertEquals(isWorking, true);
+    await cluster.start(3, LONG);
+    assertEquals(right(await cluster.waitFor(outcome)), 3);
+  });
+}
+
+clusterTest("a transfer that has timed out, or was aborted or replaced, never starts", LONG, async (cluster) => {
+  const leader = cluster.node(1);
+  for (const end of ["timeout", "abort", "replacement"]) {
+    cluster.isolate(3);
+    const controller = new AbortController();
+    const outcome = leader.transferLeadership(3, { signal: controller.signal });
+    assertObjectMatch(left(await cluster.waitFor(leader.transferLeadership(3))), { reason: "AlreadyTransferring" });
+    if (end === "abort") controller.abort();
+    if (end === "replacement") void leader.transferLeadership(1);
+    const error = left(await cluster.waitFor(outcome));
+    assertObjectMatch(error, end === "replacement" ? { reason: "TransferReplaced" } : { type: "Timeout" });
+    cluster.network.healAll();
+    await cluster.clock.advance(3_000);
+    assertEquals(leader.status().role, "leader", end);
+  }
+});
+
+clusterTest(
+  "a higher priority attracts leadership only while its voter is heard",
+  { ...LONG, leaderPriority: 1 },
+  async (cluster) => {
+    await cluster.clock.advance(160_000);
+    cluster.isolate(2);
+    await cluster.clock.advance(5_000);
+    cluster.node(1).setLeaderPriority(0);
+    await cluster.clock.advance(3_000);
+    await assertServes(cluster, 1);
+    assertEquals(cluster.node(3).status().role, "leader");
+  },
+);
+
+for (const applyMs of [500, 4_000, 20_000]) {
+  clusterTest(`a leader is demoted while its followers take ${applyMs} ms to apply`, {}, async (cluster) => {
+    for (const counter of [cluster.counter(2), cluster.counter(3)]) {
+      const apply = counter.apply.bind(counter);
+      counter.apply = (batch) => wait(batch.commands.length * applyMs, cluster.clock).then(() => apply(batch));
+    }
+    right(await cluster.waitFor(cluster.node(1).propose(1)));
+    assertEquals(right(await cluster.waitFor(cluster.node(1).changeMembers(DEMOTION))).learners, [1]);
+  });
+}
+
+clusterTest("a leader finds its successor if the follower that was asked cannot", LONG, async (cluster) => {
+  cluster.network.setFilter((from, to, { type }) => type === "Message" || from === 1 || to === 1);
+  assertEquals(right(await cluster.waitFor(cluster.node(2).changeMembers(DEMOTION, { timeoutMs: 10_000 }))).learners, [
+    1,
+  ]);
+  await assertServes(cluster, 1);
+});
+
+clusterTest("a demotion whose new voter never starts does not move leadership", {}, async (cluster) => {
+  const { term } = cluster.node(1).status();
+  for (const asked of [2, 1]) {
+    left(await cluster.waitFor(cluster.node(asked).changeMembers({ ...DEMOTION, add: new Map([[4, "node-4"]]) })));
+    assertEquals(cluster.node(1).status().term, term);
+  }
+});
+
+clusterTest("overlapping attempts propose a change once", {}, async (cluster) => {
+  const leader = cluster.node(1);
+  const events = Array.fromAsync(leader.events());
+  const attempts = [1, 2].map(() => leader.changeMembers({ add: new Map([[4, "node-4"]]) }));
+  await cluster.start(4, { join: true });
+  (await cluster.waitFor(Promise.all(attempts))).forEach((outcome) => right(outcome));
+  await cluster.stop(1);
+  const learners = (await events).flatMap((event) =>
+    event.type === "MembershipChanged" ? [event.configuration.learners] : []
+  );
+  assertEquals(learners, [[4], []]);
+});
