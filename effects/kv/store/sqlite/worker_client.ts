@@ -73,8 +73,9 @@ function startWorker(port: MessagePort, onError: (error: Error) => void): () => 
     };
   }
   const worker = new Worker(url, {
-    // By default, a worker gets a copy of the environment, for which Deno would prompt. This worker does not use it.
-    env: {},
+    // By default, a worker gets a copy of the environment, for which Deno would prompt. In Node, it may need
+    // `NODE_OPTIONS` to load SQLite, or to resolve packages under Yarn's Plug'n'Play.
+    ..."Deno" in globalThis && { env: {} },
     workerData: { raftkvPort: port },
     transferList: [port as Transferable & MessagePort], // Node's types do not accept the web's MessagePort.
   });
