@@ -4,6 +4,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { posix } from "node:path";
 import process from "node:process";
+import { runInNewContext } from "node:vm";
+import { gzipSync } from "node:zlib";
 import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
 import manifest from "../package.json" with { type: "json" };
 import { licenseNotices } from "./notices.ts";
@@ -17,6 +19,7 @@ const BUNDLED = [COMMAND, "effects/replay/viewer/page/main.tsx"];
 const LOCKED = ["--lock", "--frozen", "--quiet"];
 /** A pinned command, and not an import, which would add its binaries for all platforms to the lock file. */
 const ROLLDOWN = ["run", "--quiet", "--allow-all", "--no-config", "npm:rolldown@1.5.1"];
+const MIN_COMPRESSED_CHARS = 100_000;
 /** Written last, so that a failed or interrupted build is never mistaken for a current one. */
 const STAMP = "dist/.built";
 
@@ -35,7 +38,8 @@ function build(): void {
   writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
   writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');
   removeBundlerComments();
-  removeIndentation("command/cli.js");
+  removeIndentation();
+  edit("dist/command/cli.js", withCompressedViewer);
   addDeclarations();
   for (const path of [MODULES, `${MODULES}.tgz`]) rmSync(path, { recursive: true });
   // Help and errors suggest `deno task`, which works only in a clone.
@@ -82,13 +86,25 @@ function removeBundlerComments(): void {
   for (const path of listFiles("dist/command", ".js")) edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
 }
 
-/** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. */
-function removeIndentation(bundle: string): void {
+/** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. The ES modules keep them. */
+function removeIndentation(): void {
   // Its input is indented with spaces, so a tab there may belong to a template literal.
-  if (/^\t/m.test(readFileSync(`${MODULES}/${bundle}`, "utf8"))) {
-    throw new Error(`A line of ${bundle} begins with a tab.`);
+  const withTab = listFiles(MODULES, ".js").find((path) => /^\t/m.test(readFileSync(path, "utf8")));
+  if (withTab !== undefined) throw new Error(`A line of ${withTab} begins with a tab.`);
+  for (const path of ["dist/cjs", "dist/command"].flatMap((directory) => listFiles(directory, ".js"))) {
+    edit(path, (text) => text.replaceAll(/^\t+/gm, ""));
   }
-  edit(`dist/${bundle}`, (text) => text.replaceAll(/^\t+/gm, ""));
+}
+
+/** The viewer's scripts are a fifth of the command. Each is a string in a module that runs only when it is served. */
+function withCompressedViewer(command: string): string {
+  const compressed = command.replaceAll(/^module\.exports = (".*");$/gm, (line, literal: string) => {
+    if (literal.length < MIN_COMPRESSED_CHARS) return line;
+    const base64 = gzipSync(runInNewContext(literal), { level: 9 }).toString("base64");
+    return `module.exports = gunzipViewer(Uint8Array.fromBase64("${base64}")).toString();`;
+  });
+  if (compressed === command) throw new Error("Cannot find the viewer's scripts in the command.");
+  return `${compressed}import { gunzipSync as gunzipViewer } from "node:zlib";\n`;
 }
 
 /** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */

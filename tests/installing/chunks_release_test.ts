@@ -130,6 +130,19 @@ Deno.test("the chunks of the npm package", {
     assertMatch(await runIn(directory, [...cli, "simulate", "--deployments", "--seeds=2..2", "--workers=1"]), /\b1 /);
   });
 
+  await t.step("the command serves the viewer's scripts, which it holds compressed", async () => {
+    writeFileSync(`${directory}/run.jsonl`, '{"nodes":[1]}\n{"type":"Campaign"}\n');
+    const args = ["run", "-qA", new URL("dist/command/cli.js", base).href, "view", "--json", "--port=0", "run.jsonl"];
+    await using viewer = new Deno.Command(Deno.execPath(), { args, cwd: directory, stdout: "piped" }).spawn();
+    const output = viewer.stdout.pipeThrough(new TextDecoderStream()).getReader();
+    const { url } = JSON.parse((await output.read()).value ?? "");
+    for (const name of ["page.js", "worker.js"]) {
+      const served = await (await fetch(new URL(name, url))).text();
+      assert(served === readFileSync(new URL(`effects/replay/viewer/built/${name}`, ROOT), "utf8"), name);
+    }
+    await output.cancel();
+  });
+
   await t.step("the package is small, and has the licenses of the code that it bundles", () => {
     const paths = readdirSync(base, { recursive: true, encoding: "utf8" });
     // The size of a directory depends on the file system, and is not part of the package.
