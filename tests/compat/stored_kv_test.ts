@@ -1,5 +1,6 @@
 /** RaftKV's data from bbe6f08 and later releases opens completely. Each cluster received every kind of write, before and after a snapshot. */
 import { assertEquals } from "@std/assert";
+import { readdirSync, readFileSync } from "node:fs";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { httpServer } from "../../effects/kv/http/server.ts";
@@ -98,6 +99,29 @@ landingTest(
       assertEquals((await sqliteStore({ folder: `${folder}/behind` }))._tag, "Left");
     }),
 );
+
+// A sole node was killed at several points of a flush in parts, and of a restore. `pairs-7.db` is a user's copy.
+for (const name of ["ae84c822/killed-pending", "ae84c822/killed-restoring"]) {
+  landingTest(
+    `each state of ${name} opens with all its data`,
+    () =>
+      withStored<Pick<StoredData, "pairs"> & { states: object }>(
+        `${name}.tar.br`,
+        async (folder, { pairs, states }) => {
+          const member: Member = { id: 1, address: "127.0.0.1:21441", store: "sqlite" };
+          for (const state of Object.keys(states)) {
+            const kv = `${folder}/${state}/1/kv`;
+            const otherFiles = () =>
+              readdirSync(kv).filter((name) => /^pairs-7|corrupt/.test(name)).sort()
+                .map((name) => [name, readFileSync(`${kv}/${name}`, "base64")]);
+            const before = otherFiles();
+            await verifyCluster(`${folder}/${state}`, { 1: member.address }, [member], { pairs, keyed: [] });
+            assertEquals(otherFiles(), before, state);
+          }
+        },
+      ),
+  );
+}
 
 /** Starts the members on an in-memory network, verifies each replica, and returns their identities. */
 async function verifyCluster(

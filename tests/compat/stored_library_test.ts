@@ -96,17 +96,17 @@ for (const release of ["bbe6f08", "660a114", "9c287ce6", "ec0f4964", "247f0fe0",
 const RECORDINGS = [
   ...["ec0f4964/recordings-rare", "247f0fe0/recordings-rare", "247f0fe0/recordings-early"],
   ...["215da8bc/recordings-early", "215da8bc/recordings-reasons", "8c39b64a/recordings-short-lease"],
-  ...["abd4f89d/recordings-long-timeout", "a8840fe6/recordings-checked"],
+  ...["abd4f89d/recordings-long-timeout", "a8840fe6/recordings-checked", "ae84c822/recordings-forked"],
 ];
 
 for (const name of RECORDINGS) {
   landingTest(
     `the recording ${name} replays`,
     () =>
-      withStored<{ readonly total: Record<string, unknown> }>(
+      withStored<{ readonly total: Record<string, unknown>; readonly forms?: readonly string[] }>(
         `${name}.tar.br`,
-        async (folder, { total }) => {
-          for (const form of ["binary", "jsonl"]) {
+        async (folder, { forms = ["binary", "jsonl"], total }) => {
+          for (const form of forms) {
             const replayed = JSON.parse(await run("replay", "--json", `${folder}/${form}`));
             assertEquals([replayed.differences, replayed.total], [0, { ...replayed.total, ...total }], form);
           }

@@ -117,4 +117,49 @@ if (O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/ns/pid")))) {
         }
       }),
   );
+
+  landingTest(
+    "a worker succeeds a holder of ae84c822 whose clock was ahead, and stops only for a later claim",
+    () =>
+      withStored<StoredNotes["jobs"][number]>("ae84c822/claims.tar.br", async (folder, { fence, options, path }) => {
+        const [clock, note] = [new SimulatedClock(), `${folder}/${path}`];
+        await clock.advance(Date.UTC(2027, 1) - clock.date()); // after the data
+        const [lock, stored] = [`${dirname(note)}/holder`, JSON.parse(Deno.readTextFileSync(note))];
+        using former = Deno.openSync(note);
+        const claim = (claimedAt: number): void => {
+          Deno.writeTextFileSync(`${folder}/next`, JSON.stringify({ ...stored, claimedAt }));
+          Deno.renameSync(`${folder}/next`, note);
+          Deno.writeTextFileSync(lock, `${stored.pid}\n`);
+        };
+        const runs: { signal: AbortSignal; fence: number }[] = [];
+        const job = startJob(
+          { ...options, clock, dataDir: `${folder}/.raftfold`, logger: silentLogger },
+          (signal, fence) => {
+            runs.push({ signal, fence });
+            return new Promise((resolve) => signal.addEventListener("abort", resolve));
+          },
+        );
+        try {
+          await whileAdvancing(clock, () => waitFor("the run", () => runs.length > 0));
+          assertGreater(runs[0].fence, fence);
+
+          // A holder of ae84c822 recognizes its successor by these facts.
+          const { claimedAt, id, pid } = JSON.parse(Deno.readTextFileSync(note));
+          assert(Deno.statSync(note).ino !== former.statSync().ino, "The note must be a new file.");
+          assertEquals([typeof id, id === stored.id, pid], ["string", false, Number(Deno.readTextFileSync(lock))]);
+          assertGreater(claimedAt, stored.claimedAt);
+
+          claim(stored.claimedAt);
+          for (let i = 0; i < 50; i++) {
+            await clock.advance(100);
+            await wait(1, systemClock);
+          }
+          assertEquals(runs[0].signal.aborted, false);
+          claim(claimedAt + 1);
+          await whileAdvancing(clock, () => waitFor("the end of the run", () => runs[0].signal.aborted));
+        } finally {
+          await whileAdvancing(clock, () => job.close());
+        }
+      }),
+  );
 }
