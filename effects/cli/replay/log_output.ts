@@ -27,7 +27,10 @@ export function logOf(
   }
   if (!logs.some(({ story }) => story.isJoined)) return linesOf({});
   const tried: { readonly lines: readonly string[]; readonly verdict: string }[] = [];
-  for (const style of [{}, { isByProcess: true }, { isByProcess: true, attachesEmptyRestarts: true }]) {
+  const styles = [{}, { isByProcess: true }, { isByProcess: true, attachesEmptyRestarts: true }];
+  // In one log, a gap of one node would be a gap of all, and a lost end would not show.
+  const hasLostSteps = logs.some(({ story }) => story.groups.some(({ result }) => result.hasLostSteps));
+  for (const style of styles.slice(hasLostSteps ? 1 : 0)) {
     const lines = [...linesOf(style)];
     const verdict = verdictOf(lines);
     if (verdict === kindsIn(logs)) return lines;
@@ -35,7 +38,7 @@ export function logOf(
   }
   // A fork may have other findings than its original.
   const [shared, byProcess] = tried;
-  return (shared.verdict === byProcess.verdict ? shared : byProcess).lines;
+  return (hasLostSteps || shared.verdict === byProcess.verdict ? shared : byProcess).lines;
 }
 
 function verdictOf(lines: readonly string[]): string {

@@ -151,16 +151,19 @@ class ExcerptSearch {
     const lines: Line[] = [];
     for (const log of logs) {
       let number = 0;
+      const positionOf = log.positions();
       const passes = log.read((saved) => {
         if (saved.interruption !== undefined) return true;
-        const line = { log, number: ++number, saved };
+        number = positionOf?.(saved.line) ?? number + 1;
+        if (number === 0) return true;
+        const line = { log, number, saved };
         if (number === 1 && isHeader(line)) this.#recorded.add(log);
         if (isWanted(line)) lines.push({ ...line, saved: { ...saved, text: detached(saved.text) } });
         return true;
       });
       await runPasses(passes, sources, checkMemory);
     }
-    return lines;
+    return byLog(lines).flatMap((own) => own.toSorted((a, b) => a.number - b.number));
   }
 
   /** `bestLength` is the size of the best result so far. */

@@ -59,7 +59,8 @@ function timesByPlace(logs: readonly Findings[]): ReadonlyMap<string | null, num
 
 /**
  * Adds the states that native logs repeat although the node already has them. A timeline omits them, because they prove no
- * restart. But a new process may begin there, so `replay` assumes nothing about the host across such a line.
+ * restart. But a new process may begin there, so `replay` assumes nothing about the host across such a line. It also
+ * marks the states that follow a gap in numbered lines.
  */
 export function* withRepeatedStates(
   events: Iterable<RunEvent>,
@@ -72,7 +73,9 @@ export function* withRepeatedStates(
     if (event.type === "step") {
       const { after: { id }, at, before: state, line } = event;
       const place = placeOf(event, timeline);
-      if (place !== null && places.delete(place) && hasStepped.has(id)) {
+      const isRepeated = places.get(place);
+      if (places.delete(place) && isRepeated) yield { type: "jump", line: line - 0.5, at, state, isRepeated };
+      else if (isRepeated === false && hasStepped.has(id)) {
         yield { type: isJustStarted(state) ? "restart" : "jump", line: line - 0.5, at, state };
       }
       hasStepped.add(id);
@@ -81,17 +84,18 @@ export function* withRepeatedStates(
   }
 }
 
-/** The line and the file of each node's first message after a stated state. */
-function placesAfterStates(logs: readonly Findings[]): Set<string> {
-  const places = new Set<string>();
+/** The line and the file of each node's first message after a stated state, and whether that state follows a gap. */
+function placesAfterStates(logs: readonly Findings[]): Map<string | null, boolean> {
+  const places = new Map<string | null, boolean>();
   for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native !== null)) {
     for (const { events } of groups) {
-      const stated = new Set<NodeId>();
+      const stated = new Map<NodeId, boolean>();
       for (const { happened, line: number, node } of events) {
-        if ("state" in happened) stated.add(node);
+        if ("state" in happened) stated.set(node, happened.isRepeated === true);
+        const isRepeated = stated.get(node) === true;
         if (!("message" in happened) || !stated.delete(node)) continue;
         const { file, line } = locate(number);
-        places.add(`${line} ${file}`);
+        places.set(`${line} ${file}`, isRepeated);
       }
     }
   }

@@ -18,6 +18,8 @@ export interface StepEvent extends LogStep {
 export interface StateEvent extends Pick<LogStep, "at" | "line"> {
   readonly type: Exclude<StateKind, "same">;
   readonly state: Node;
+  /** Whether the node was already running, and the log lacks its steps before this state. */
+  readonly isRepeated?: boolean | undefined;
   /** The run, or the part of one, that begins in this state. */
   readonly run?: TimelineRun | undefined;
 }
@@ -84,7 +86,7 @@ export function* eventsOfLog(events: Events, disk: DiskMode, checkMemory?: () =>
     if ("applied" in happened) yield { type: "applied", line, at, applied: happened.applied };
     if ("state" in happened) {
       const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened);
-      if (type !== "same") yield { type, line, at, state: happened.state };
+      if (type !== "same") yield { type, line, at, state: happened.state, isRepeated: happened.isRepeated };
     }
     for (const step of fold.take(event)) {
       stepped.add(node);

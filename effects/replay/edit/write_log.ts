@@ -1,6 +1,7 @@
 // Writes the events of a run as a message log.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
@@ -50,6 +51,7 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
   const timeOf = ({ at }: RunEvent): number | null => hasTimes && at !== null ? Math.round(at) : null;
   const states = new Map<NodeId, StateEvent>();
   const ticks = new Map<NodeId, StepEvent[]>();
+  const latest = new Map<NodeId, Node>();
   let writer = new LogWriter();
 
   function* flushTicks(node: NodeId): Generator<WrittenLine> {
@@ -76,11 +78,15 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
       if (isByProcess && state?.type === "restart" && !(attachesEmptyRestarts && isEmpty(state.state))) {
         writer = new LogWriter();
       }
-      if (state !== undefined) {
+      if (state?.isRepeated) {
+        for (const other of [...ticks.keys()]) yield* flushTicks(other);
+        yield { text: writer.repeat([...latest.set(node, state.state).values()]), event: state, last: state };
+      } else if (state !== undefined) {
         for (const text of writer.begin(state.state, timeOf(event), startsLate)) {
           yield { text, event: state, last: state };
         }
       }
+      latest.set(node, event.after);
       if (isFromPeer(event.message)) yield* flushTicks(event.message.from);
       if (isTick) entryOf(ticks, node, () => []).push(event);
       else yield { text: writer.message(node, event.message, timeOf(event)), event, last: event };

@@ -133,7 +133,9 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
     narrator.say(0, text, steps);
   }
   for (const { before, end, last, leftOut, node, run } of runs.filter(({ node }) => !broken.has(node))) {
-    if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins after its step ${before}.`);
+    // A message log shows only that at least one step is missing.
+    const start = before === 1 ? "while the node is already running" : `after its step ${before}`;
+    if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins ${start}.`);
     if (end === "gap") {
       narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);
     }

@@ -171,7 +171,9 @@ function historyOf(
 function nodeEventOf(event: LogEvent, hasRun: boolean): NodeEvent["kind"] | null {
   const { happened } = event;
   if ("applied" in happened) return "apply";
-  return hasRun && (isStart(event) || ("state" in happened && !happened.isInferred)) ? "crash" : null;
+  return hasRun && (isStart(event) || ("state" in happened && !happened.isInferred && !happened.isRepeated))
+    ? "crash"
+    : null;
 }
 
 function agrees(read: PeerMessage, written: PeerMessage): boolean {

@@ -23,7 +23,7 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  const { hasObjection, omissions } = check;
+  const { hasLostSteps, hasObjection, omissions } = check;
   return {
     gap,
     violations,
@@ -36,6 +36,7 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
     notes,
     omissions,
     hasObjection,
+    hasLostSteps,
     nodes,
   };
 }

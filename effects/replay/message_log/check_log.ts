@@ -44,7 +44,7 @@ import { mayBeVoter } from "./statements.ts";
 export interface ParsedLog extends
   Pick<
     GroupOptions,
-    "describeLine" | "exactTerms" | "format" | "gap" | "indexOffset" | "names" | "native"
+    "describeLine" | "exactTerms" | "format" | "gap" | "hasLostNumbers" | "indexOffset" | "names" | "native"
   > {
   readonly name: string;
   readonly events: Events;
@@ -241,6 +241,7 @@ function checkSection(
       gap,
       driven,
       unfolded: section.unfolded,
+      numbered: section.numbered,
       exactTerms: log.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
       allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
       played,
@@ -382,7 +383,7 @@ function explainFailure(all: readonly CheckedGroup[], tolerated: ReadonlyMap<str
   const clusters = rows.filter(({ events, isUnit }) =>
     !isUnit || new Set(events.map(peerMessageOf).filter((one) => one !== null).map(({ to }) => to)).size > 1
   );
-  const searched = clusters.slice(0, MAX_ROWS).flatMap(findHints);
+  const searched = clusters.slice(0, MAX_ROWS).filter(({ result }) => !result.hasLostSteps).flatMap(findHints);
   // Nothing says that this run went wrong, and healthy runs have most of the deviations.
   if (failure === Infinity) {
     return [...deviations.filter(({ kind }) => TELLING.includes(kind)).map(explain), ...searched];

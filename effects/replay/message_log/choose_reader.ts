@@ -141,6 +141,7 @@ interface Facts {
  * With `isStrict`, it is not enough for a native log to be valid once remarks and quoted ids are allowed.
  */
 export function* chooseReader(log: SavedLog, isStrict: boolean): Passes<ReaderChoice> {
+  if (log.isMixed) return { kind: "native", isRecorded: true, skipsText: true };
   const facts = new FactCollector(log.name, isStrict);
   const { seen } = facts;
   yield* log.read((line) => {

@@ -68,6 +68,9 @@ export class CommandTexts {
   /** Both commands must have the same index. */
   compare(a: AppliedCommand, b: AppliedCommand): "same" | "sameWithoutFields" | "different" {
     if (a.text === b.text) return "same";
+    if ((a.mayBeTruncated && b.text.startsWith(a.text)) || (b.mayBeTruncated && a.text.startsWith(b.text))) {
+      return "same";
+    }
     const [first, second] = [a, b].map((one) => ({ ...one, text: this.commandOf(one) }));
     if (first.text !== second.text && !this.#differInOwnNames(first, second)) return "different";
     return a.text.replace(ADDRESS, "") === b.text.replace(ADDRESS, "") ? "same" : "sameWithoutFields";

@@ -105,6 +105,7 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
   ],
   noHeader: ["the headers of recordLog are missing", ALL_FILES],
   unfolded: [({ place }) => `the state of the node on ${place} is unknown`, ALL_FILES],
+  lostSteps: [({ nodes, place }) => `steps of ${nodes} are missing before ${place}`, ALL_FILES],
   rotated: ["the log may have lost lines in a rotation", "If none is lost, concatenate the files."],
   noMessages: ["every message is unreadable or missing", AS_JSON],
   unreadable: [({ place }) => `${place} is unreadable`, AS_JSON],

@@ -11,6 +11,7 @@ import type { LogFormat } from "./formats.ts";
 import type { Events, Hint, LogEvent, NodeNames } from "./log_event.ts";
 import type { LogStep } from "./log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
+import type { NumberedRun } from "./hints/host_contract/lost_steps.ts";
 
 /** Checking the messages of a group stops after this many violations. */
 export const MAX_VIOLATIONS = 100;
@@ -39,6 +40,10 @@ export interface GroupOptions extends ReplayHooks {
   readonly driven?: DrivenRun | undefined;
   /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
   readonly unfolded?: Events | undefined;
+  /** Whether the files lack numbered lines, which may belong to this group. */
+  readonly hasLostNumbers?: boolean;
+  /** Set for a joined run with numbered lines. */
+  readonly numbered?: NumberedRun | undefined;
   /** Whether a test may call handlers in the name of a leader that does not exist. */
   readonly allowsOutsiders: boolean;
   /** What was added to the log's indexes, so that they count from 1. */
@@ -94,6 +99,8 @@ export interface GroupResult {
   readonly omissions: readonly string[];
   /** Whether a node has refused an input or stopped with a fault, in a state that is known. */
   readonly hasObjection: boolean;
+  /** Whether a run with numbered lines lacks steps, so that no hint may argue from a missing message. */
+  readonly hasLostSteps: boolean;
   /** The reducer's states after the last event. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }

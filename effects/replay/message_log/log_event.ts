@@ -88,9 +88,9 @@ export interface LogEvent {
     | { readonly step: TracedStep }
     /**
      * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
-     * after a step is always a restart.
+     * after a step is always a restart. A repeated state is that of a running node, whose latest steps may be missing.
      */
-    | { readonly state: Node; readonly isInferred?: true; readonly isHandwritten?: true }
+    | { readonly state: Node; readonly isInferred?: true; readonly isHandwritten?: true; readonly isRepeated?: true }
     /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
     | { readonly sent: PeerMessage; readonly isDropped?: true }
     /** The node reported its own state, as in "became leader at term 2". */
@@ -136,6 +136,8 @@ export interface AppliedCommand {
   readonly text: string;
   /** The keys of the fields that a logger appends to the lines of this file. Absent in a native log. */
   readonly loggerKeys?: ReadonlySet<string>;
+  /** Whether the file may have only the start of the text. */
+  readonly mayBeTruncated?: boolean;
 }
 
 export function writerOf({ node, writer }: LogEvent): NodeId {

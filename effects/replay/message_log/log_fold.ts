@@ -38,9 +38,10 @@ export type StateKind = "start" | "same" | "restart" | "jump";
 export type LoggedState = Extract<LogEvent["happened"], { readonly state: Node }>;
 
 /** `previous` is the result of the node's latest step, if it has taken one. */
-export function kindOfState(previous: Node | undefined, { isHandwritten, state }: LoggedState): StateKind {
+export function kindOfState(previous: Node | undefined, { isHandwritten, isRepeated, state }: LoggedState): StateKind {
   if (previous === undefined) return "start";
   if (isHandwritten) return "restart";
+  if (isRepeated) return "jump";
   if (isEqual(previous, state)) return "same";
   return isJustStarted(state) ? "restart" : "jump";
 }

@@ -29,4 +29,4 @@ export type { LogFormat } from "./formats.ts";
 export type { LogReport, LogViolation } from "./report.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";
-export { type RecordedLog, recordLog, type RecordLogOptions } from "./native/record_log.ts";
+export { type NumberedLogOptions, type RecordedLog, recordLog, type RecordLogOptions } from "./native/record_log.ts";

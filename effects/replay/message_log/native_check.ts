@@ -16,6 +16,8 @@ import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 import { type GroupLeader, type GroupOptions, MAX_VIOLATIONS } from "./group_options.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
+import type { LoggedState } from "./log_fold.ts";
+import { LostSteps } from "./hints/host_contract/lost_steps.ts";
 
 type NativeOptions = GroupOptions & { readonly native: NonNullable<GroupOptions["native"]> };
 
@@ -24,6 +26,7 @@ export class NativeCheck extends RuleCheck {
   readonly #recordingEnds: SurveyedEvents["recordingEnds"];
   readonly #reducerCheck: ReducerCheck;
   readonly #hostCheck: HostCheck | null;
+  readonly #lostSteps: LostSteps | null;
   /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
   readonly #elected: GroupLeader[] = [];
   readonly #stepped = new Set<NodeId>();
@@ -39,7 +42,8 @@ export class NativeCheck extends RuleCheck {
     const [{ describeLine, native }, { recordingEnds, survey }] = [options, surveyed];
     this.#native = native;
     this.#recordingEnds = recordingEnds;
-    this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined) : null;
+    this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
+    this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined, this.#lostSteps) : null;
     this.#reducerCheck = new ReducerCheck({
       ...native,
       isComplete: () => this.evidence.assumptions.complete,
@@ -58,10 +62,10 @@ export class NativeCheck extends RuleCheck {
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
     if ("message" in happened) this.#takeDelivery(happened.message, line);
     if ("message" in happened) this.#checkOwnVote(happened.message, line);
-    if ("state" in happened) this.#checkRestart(happened.state, line);
+    if ("state" in happened) this.#checkRestart(happened, line);
     if ("state" in happened) this.#reducerCheck.started(happened.state, line);
     if (!this.#reducerCheck.isInSync) this.#hostCheck?.stop();
-    if ("state" in happened) this.#hostCheck?.started(happened.state, line);
+    if ("state" in happened) this.#hostCheck?.started(happened.state, line, happened.isRepeated);
     this.#apply(event);
   }
 
@@ -76,6 +80,13 @@ export class NativeCheck extends RuleCheck {
     if (violations.length === 0) this.#reducerCheck.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
     if (!this.#reducerCheck.hasWrongStart) this.hostHints = this.#hostCheck?.finish() ?? [];
+    this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
+    for (const node of this.#lostSteps?.doubted ?? []) {
+      this.omit(
+        `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
+          "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
+      );
+    }
     super.finish(applied);
     if (this.#unexplained === null || this.#reducerCheck.hasWrongStart) return;
     const { line, message } = this.#unexplained;
@@ -175,14 +186,14 @@ export class NativeCheck extends RuleCheck {
   }
 
   /** A node that restarts with more than the log has given it lost the end of its recording. */
-  #checkRestart(state: Node, line: number): void {
+  #checkRestart({ isRepeated, state }: LoggedState, line: number): void {
     const { configuration, id, term } = state;
     this.majorities.addConfiguration(configuration);
     const before = this.#stepped.has(id) ? this.nodes.get(id) : undefined;
     if (this.#native.isJoined) {
       // Nodes that start from stored states together are covered by what the survey lets them inherit.
       const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
-      if (hasMore) this.#allowForLostSteps(id, term, line);
+      if (hasMore || isRepeated) this.#allowForLostSteps(id, term, line);
     } else if (before !== undefined && this.#recordingEnds.has(id) && this.evidence.assumptions.complete) {
       if (hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
     }
@@ -191,18 +202,28 @@ export class NativeCheck extends RuleCheck {
   #allowForUnconfirmed(event: LogEvent): void {
     const message = peerMessageOf(event);
     this.#unconfirmedLine = event.line;
+    if (message !== null) this.#lostSteps?.addSign(message.from, event.line);
     if (message === null || message.type.includes("PreVote")) return;
     this.#allowForLostSteps(message.from, message.term, event.line);
   }
 
   /** The steps that a killed process did not log may have held any vote or acknowledgement up to `term`. */
   #allowForLostSteps(node: NodeId, term: number, line: number): void {
+    this.#lostSteps?.addSign(node, line);
+    // A gap may hold entries that no remaining message shows, so no credit can be computed for it.
+    if (this.options.numbered?.hasLostLines && this.evidence.assumptions.complete) {
+      this.assume({ complete: false });
+      this.skip(COMPLETE_LOG_RULES, { kind: "lostSteps", nodes: [node], line });
+    }
     const earlier = this.#lostStepTerms.get(node);
     if (earlier !== undefined && term <= earlier) return;
     this.#lostStepTerms.set(node, term);
     if (this.gap === null) this.evidence = this.survey.creditLostMessages(this.evidence, earlier ?? 0, term, node);
     // The report says where such steps are.
-    if (earlier !== undefined || this.options.unfolded?.some((event) => event.node === node)) return;
+    if (
+      earlier !== undefined || this.options.hasLostNumbers ||
+      this.options.unfolded?.some((event) => event.node === node)
+    ) return;
     // A host that steps old states forgets steps that its log has.
     if (this.#hostCheck?.hasOldState) return;
     this.omit(

@@ -89,6 +89,10 @@ export class EventPacker {
     this.#store = store;
   }
 
+  get length(): number {
+    return this.#length;
+  }
+
   /** The events so far. */
   get events(): Events {
     this.#store?.flush();

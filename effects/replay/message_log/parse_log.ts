@@ -13,6 +13,7 @@ import { EventPacker } from "./packed_events.ts";
 import type { SavedLine } from "./saved/saved_line.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
 import { TestReader } from "./test_output.ts";
+import type { ProcessLogs } from "./join/process_log.ts";
 
 /** A log, or the lines of one process in a log that collects those of several. */
 export interface ParsedFile {
@@ -29,6 +30,8 @@ export interface ParsedFile {
   readonly isInterleaved: boolean;
   /** Whether a single program may instead have printed the prefixes that seem to name those processes. */
   readonly mayBeOneProcess?: boolean;
+  /** If its lines are numbered: its processes, and the sentences that say what is missing. */
+  readonly numbered?: ProcessLogs & { readonly losses: readonly string[] };
 }
 
 /** What the readers of several files share. */
@@ -162,7 +165,7 @@ function lineOf({ line }: Interruption): number {
   return line;
 }
 
-function refusal(log: SavedLog, { cause, line }: Interruption, isTooLong: boolean = false): BadInput {
+export function refusal(log: SavedLog, { cause, line }: Interruption, isTooLong: boolean = false): BadInput {
   const remedy = isTooLong ? '"Limits" in docs/reference/message-logs.md says how to raise that' : "Save the log again";
   return new BadInput(`${log.describe(line)}: ${cause}. ${remedy}.`);
 }

@@ -28,9 +28,18 @@ import { type FileSet, type HooksFor, type ReplayedLog, replayFiles } from "./re
 import type { LogReport } from "./report.ts";
 import { patternOf } from "./saved/file_names.ts";
 import { findLogs, type FoundLogs } from "./saved/rotation.ts";
-import { type FilePass, type LogSource, type Passes, runPasses, type SavedLog } from "./saved/saved_log.ts";
+import {
+  type FilePass,
+  type LogSource,
+  MAX_SAVED_LINE_CHARS,
+  type Passes,
+  runPasses,
+  type SavedLog,
+} from "./saved/saved_log.ts";
 import { writersOf } from "./sections.ts";
 import { withSeparateRuns } from "./separate_runs.ts";
+import { withRecorders } from "./numbered/mixed_runs.ts";
+import { describeUnreadable, type NumberedLogs, readNumbered } from "./numbered/read_numbered.ts";
 
 export type { LineBatches, LogSource, OpenLines } from "./saved/saved_log.ts";
 
@@ -152,11 +161,13 @@ function* passesOver(
   fileNames: readonly string[],
   hooksFor: HooksFor,
   options: ReadLogOptions,
-  maxLineChars?: number,
+  maxLineChars: number = MAX_SAVED_LINE_CHARS,
 ): Passes<readonly ReplayedLog[]> {
-  const found = yield* findLogs(fileNames, maxLineChars);
+  const context = { names: new NodeNames(), statedLogs: new StatedLogs(), maxPayloadBytes: options.maxPayloadBytes };
+  const numbered = yield* readNumbered(fileNames, { ...context, maxLineChars });
+  const found = yield* findLogs(fileNames, numbered.rests, maxLineChars);
   const chosen = yield* withSeparateRuns(found, fileNames, (logs) => violationsIn({ ...found, logs }, options));
-  return yield* checkLogs(chosen, hooksFor, options);
+  return yield* checkLogs(chosen, hooksFor, options, numbered.rests.size > 0 ? numbered : null);
 }
 
 /** Checks logs without the caller's hooks. Returns null if one of them cannot be read. */
@@ -177,21 +188,25 @@ function* checkLogs(
   { doubts, logs, unrelated }: FoundLogs,
   hooksFor: HooksFor,
   { emptyFiles = [], maxPayloadBytes, onProgress = () => {}, step }: ReadLogOptions,
+  numbered: NumberedLogs | null = null,
 ): Passes<readonly ReplayedLog[]> {
-  const { empty, files, names } = yield* parseTogether(logs, maxPayloadBytes);
-  const joined = joinRecorded(files, { step, onMerged: onProgress });
+  const { empty, files: unnumbered, names } = yield* parseTogether(logs, maxPayloadBytes);
+  const files = [...unnumbered, ...numbered?.parsed ?? []];
+  if (files.length === 0 && numbered !== null) throw new BadInput(describeUnreadable(numbered));
+  const joined = joinRecorded(files, numbered, { step, onMerged: onProgress });
   const inJoined = new Set(joined.flatMap(({ files }) => files));
   const others = files.filter((file) =>
     joined.length === 0 || hasOnlyClaims(file) || (!isRecorded(file) && !inJoined.has(file))
   );
   const runs = others.length === 0 ? [] : runsOf(others);
-  if (empty.length > 0 && !allowsEmptyFiles(files, runs)) throw empty[0].error;
+  if (empty.length > 0 && numbered === null && !allowsEmptyFiles(files, runs)) throw empty[0].error;
   const sets: readonly FileSet[] = [...runs.map((files) => ({ files })), ...joined]
     .toSorted((a, b) => orderOf(a) - orderOf(b));
   const checked = new Set(sets.flatMap(({ files }) => files.map(({ log }) => log)));
   const withoutMessages = [
     ...describeWithoutMessages(logs, checked, new Set(empty.map(({ log }) => log))),
     ...unrelated.map(noMessagesNote),
+    ...numbered?.notes ?? [],
   ];
   const hasSeveralRuns = sets.filter(({ isIsolated }) => !isIsolated).length > 1;
   const replayed: ReplayedLog[] = [];
@@ -227,7 +242,7 @@ function describeWithoutMessages(
   checked: ReadonlySet<SavedLog>,
   empty: ReadonlySet<SavedLog>,
 ): readonly Note[] {
-  const patterns = new Set([...checked].map(({ parts }) => patternOf(parts[0].name)));
+  const patterns = new Set(logs.filter((log) => checked.has(log)).map(({ parts }) => patternOf(parts[0].name)));
   return logs.filter((log) => !checked.has(log)).map((log) => ({
     ...noMessagesNote(log.name),
     isOmission: empty.has(log) && patterns.has(patternOf(log.parts[0].name)),
@@ -263,12 +278,18 @@ function isExcerpt({ reader }: ParsedFile): boolean {
 }
 
 /** Groups the files of `recordLog` by run. */
-function joinRecorded(files: readonly ParsedFile[], hooks: JoinHooks): readonly FileSet[] {
-  const parts = files.flatMap((file) =>
-    file.reader instanceof LogReader && (isRecorded(file) || isExcerpt(file)) && file.reader.messages > 0
-      ? [processLogsOf(file.log.index, file.events, file.reader)]
-      : []
-  );
+function joinRecorded(
+  files: readonly ParsedFile[],
+  numbered: NumberedLogs | null,
+  hooks: JoinHooks,
+): readonly FileSet[] {
+  const parts = files.flatMap((file) => {
+    if (file.numbered !== undefined) return [file.numbered];
+    const { events, log, reader } = file;
+    if (!(reader instanceof LogReader) || !(isRecorded(file) || isExcerpt(file)) || reader.messages === 0) return [];
+    const { excerpts, logs } = processLogsOf(log.index, events, reader);
+    return [{ excerpts, logs: numbered === null ? logs : withRecorders(logs, file, numbered) }];
+  });
   const byLog = groupBy(files, ({ log }) => log.index);
   return joinLogs(parts.flatMap(({ logs }) => logs), parts.flatMap(({ excerpts }) => excerpts), hooks).map((set) => ({
     ...set,

@@ -34,7 +34,15 @@ export function describeLosses(files: readonly ParsedFile[], holes: readonly Hol
       `From ${describe(end.line)} to the next header, the steps are checked ${ONLY_MESSAGES}. ` +
       `A mistake of the host can look the same. If the log is intact, ${remedy}.`;
   });
-  return [...new Set([...files.flatMap(describeMissingHeader), ...files.flatMap(describeInterruptions), ...ofHoles])];
+  const ofNumbers = files.flatMap(({ numbered }) => numbered?.losses ?? []);
+  return [
+    ...new Set([
+      ...ofNumbers,
+      ...files.flatMap(describeMissingHeader),
+      ...files.flatMap(describeInterruptions),
+      ...ofHoles,
+    ]),
+  ];
 }
 
 /** The hints that a missing or repeated report of the host can cause. */

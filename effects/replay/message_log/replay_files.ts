@@ -64,6 +64,9 @@ const INDEXES_FROM_ZERO = "This log counts entries from 0. The report counts fro
 const CREATED_AGAIN = "Most nodes begin anew in these files, so the cluster was created again. " +
   "Each run is checked separately. If the nodes were only restarted, their host has lost what they stored.";
 
+const MAY_BE_CREATED_AGAIN = "These files seem to have several runs, or the missing lines hide that they have one. " +
+  "Each part is checked separately.";
+
 /** The events of the files that get one report, and where their lines are. */
 interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
   readonly sections: readonly FilledSection[];
@@ -74,6 +77,7 @@ interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
 /** Numbers the lines of the files one after the other, and merges their events. */
 function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]): CombinedFiles {
   const [{ events, log: { index }, reader }] = files;
+  if (files.some(({ numbered }) => numbered !== undefined)) return combineNumbered(files);
   // A native log has neither tests nor RPCs.
   if (reader instanceof LogReader && files.length === 1) {
     return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => ({ file: index, line }) });
@@ -90,12 +94,21 @@ function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]):
   return { ...filled, placeOf };
 }
 
+/** The checks compare line numbers, and numbered lines may be saved in any order. */
+function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
+  const all = LazyList.concat(files.map(({ events }) => events));
+  const places = LazyList.concat(files.map(({ events, log }) => events.map(({ line }) => ({ file: log.index, line }))));
+  const events = all.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
+  return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => places.get(Math.max(0, line - 1)) });
+}
+
 function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
-  const sections = runs.map(({ events, missing, unfolded }): FilledSection => ({
+  const sections = runs.map(({ events, missing, numbered, unfolded }): FilledSection => ({
     test: null,
     isMixed: false,
     events,
     unfolded,
+    numbered,
     ...missing.length > 0 && { gap: { kind: "noLogOf", nodes: missing } },
   }));
   return { ...resolveRpcs([]), sections, placeOf };
@@ -118,8 +131,8 @@ export function* replayFiles(
     : combineRuns(merged);
   const logs = new Map(files.map(({ log }) => [log.index, log]));
   const logOf = (index: number): SavedLog => logs.get(index) ?? files[0].log;
-  const fileNames = [...logs.values()].flatMap(({ parts }) => parts).sort((a, b) => a.file - b.file)
-    .map(({ name }) => name);
+  const fileNames = [...new Map([...logs.values()].flatMap(({ parts }) => parts).map(({ file, name }) => [file, name]))]
+    .sort(([a], [b]) => a - b).map(([, name]) => name);
   const locate: LogStory["locate"] = (number) => {
     const { file, line } = placeOf(number);
     return logOf(file).locate(line);
@@ -128,8 +141,10 @@ export function* replayFiles(
     fileNames.length > 1 ? `${file}:${line}` : `${word} ${line}`;
   const describeLine = (line: number, word?: string): string => describePlace(locate(line), word);
   const isRotated = fileNames.length > logs.size;
-  const isExcerpts = hasSeveral && merged === null && reader instanceof LogReader;
-  const isRenumbered = merged !== null || isExcerpts || isRotated;
+  const isNumbered = files.some(({ numbered }) => numbered !== undefined);
+  const isExcerpts = merged === null && reader instanceof LogReader &&
+    (hasSeveral || (isNumbered && reader.lacksHeader));
+  const isRenumbered = merged !== null || isExcerpts || isRotated || isNumbered;
   const lines = { locate, describeLine, isJoined: merged !== null, isRenumbered };
   const hooks = hooksFor(lines);
   for (const file of files) file.events = LazyList.of([]);
@@ -147,6 +162,7 @@ export function* replayFiles(
     gap: isExcerpts ? { kind: "noHeader" } : gaps.at(0) ?? (gap === null ? null : { kind: gap }),
     exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, describeLine, sections },
+    hasLostNumbers: files.some(({ numbered }) => numbered?.losses.length) || (isNumbered && isIncomplete),
     isReordered: hasSeveral || merged !== null,
     isInterleaved: files[0].isInterleaved,
     tests: selectTests(
@@ -178,11 +194,17 @@ export function* replayFiles(
     isApart: isIncomplete,
     remarks: [
       ...remarks,
-      ...[...termNotes, ...(merged?.runs.length ?? 0) > 1 ? [CREATED_AGAIN] : [], ...notes].map((text) => ({ text })),
+      ...[
+        ...termNotes,
+        ...(merged?.runs.length ?? 0) > 1 ? [log.hasLostNumbers ? MAY_BE_CREATED_AGAIN : CREATED_AGAIN] : [],
+        ...notes,
+      ].map((text) => ({ text })),
       ...losses.map((text) => ({ text, isOmission: true, namesFile: true })),
       ...files[0].mayBeOneProcess ? describeWrittenOrder(log, checked, hooks) : [],
       ...describeReading(files, log, describePlace),
-      ...native?.isRecorded ? describeLookalikes(checked.groups.map(({ result }) => result)) : [],
+      ...native?.isRecorded && files.some(({ numbered }) => numbered === undefined)
+        ? describeLookalikes(checked.groups.map(({ result }) => result))
+        : [],
       ...describeIndexBase(base).map((text) => ({ text })),
     ],
   });

@@ -50,6 +50,7 @@ export abstract class RuleCheck implements GroupResult {
   readonly notes: string[] = [];
   readonly omissions: string[] = [];
   hasObjection = false;
+  hasLostSteps: boolean;
   protected readonly options: GroupOptions;
   protected readonly survey: Survey;
   protected readonly majorities: Majorities;
@@ -69,6 +70,7 @@ export abstract class RuleCheck implements GroupResult {
     const { driven, exactTerms, format, native } = options;
     const { followerGap, gap, survey, voters } = this.#surveyed = surveyed;
     this.options = options;
+    this.hasLostSteps = options.hasLostNumbers ?? false;
     this.survey = survey;
     this.gap = gap;
     const header = native === null ? undefined : voters;

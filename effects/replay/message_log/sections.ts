@@ -7,6 +7,7 @@ import { type ResolvedRpcs, resolveRpcs } from "./foreign/resolve_rpcs.ts";
 import { type Events, type LogEvent, writerOf } from "./log_event.ts";
 import { mergeStreams } from "./merge.ts";
 import type { Section, TestReader } from "./test_output.ts";
+import type { NumberedRun } from "./hints/host_contract/lost_steps.ts";
 
 /** A file's events and what its test runner says about them. Its lines follow line `offset` of the combined log. */
 export interface LogFile {
@@ -21,6 +22,8 @@ export interface FilledSection extends Omit<Section, "line"> {
   readonly gap?: Gap;
   /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
   readonly unfolded?: Events | undefined;
+  /** Set for a joined run with numbered lines. */
+  readonly numbered?: NumberedRun | undefined;
 }
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */

@@ -71,6 +71,7 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
       const isFresh = term === 0 && log.last.index === 0;
       if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
       if (survey.receivers.has(node) || isFresh) continue;
+      if (happened.isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
       if (!isRecorded || role !== "follower") survey.markPartial({ kind: "existingState", nodes: [node] });
       survey.inherit(log.last);
       resumed.push(node);

@@ -49,6 +49,8 @@ interface RunPart {
   readonly isStart: boolean;
   /** Whether no step is missing before it: the node has had the state shortly before, or the state is inferred. */
   readonly isKnown: boolean;
+  /** Whether the node has taken steps before it that the log lacks. */
+  readonly isRepeated?: boolean | undefined;
   /** `ms` holds an index into the log's moments, which gives each event a record of its own. */
   readonly inputs: Input[];
 }
@@ -83,7 +85,8 @@ class RunParts {
     }
     const kind = kindOfState(this.#latest.get(node.id), logged);
     if (kind === "same") return;
-    parts.push({ node, line, isStart: kind !== "jump", isKnown: this.#recent.find(node) !== null, inputs: [] });
+    const isKnown = !logged.isRepeated && this.#recent.find(node) !== null;
+    parts.push({ node, line, isStart: kind !== "jump", isKnown, isRepeated: logged.isRepeated, inputs: [] });
   }
 }
 
@@ -199,8 +202,9 @@ interface NumberedPart extends RunPart {
 function numbered(parts: readonly RunPart[], stepsOldStates: boolean): readonly NumberedPart[] {
   let [run, steps] = [0, 0];
   return parts.map((part) => {
-    if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) [run, steps] = [run + 1, 0];
-    else if (!part.isKnown) steps++; // at least one step is missing, which makes a gap in the recording
+    if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) {
+      [run, steps] = [run + 1, part.isRepeated ? 1 : 0];
+    } else if (!part.isKnown) steps++; // at least one step is missing, which makes a gap in the recording
     const before = steps;
     steps += part.inputs.length;
     return { ...part, run, before };

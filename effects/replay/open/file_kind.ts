@@ -7,6 +7,7 @@ import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { isHeaderLine, recordedHeaderStart } from "../message_log/native/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "./content_kind.ts";
+import { EXACT_MARKER } from "../message_log/native/marker.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);
@@ -15,10 +16,10 @@ export async function kindOfFile(path: string): Promise<FileKind> {
     : "other";
 }
 
-/** Whether a file starts with a message log header, which distinguishes it from other JSON Lines. */
+/** Whether a file starts with the header of a log without numbers, which distinguishes it from other JSON Lines. */
 export async function hasLogHeader(path: string): Promise<boolean> {
   const line = await readFirstLine(path);
-  return isHeaderLine(line) || recordedHeaderStart(line) >= 0;
+  return !EXACT_MARKER.test(line) && (isHeaderLine(line) || recordedHeaderStart(line) >= 0);
 }
 
 /** The first line that is not empty. */

@@ -20,6 +20,7 @@ import { logsBesideRecordings, logsInFolder, MAX_LOG_DEPTH, stillSkipped } from 
 import { expandPatterns } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
+import { withHarmlessEmptyFiles, withNumberedLogs } from "./numbered_logs.ts";
 
 export type PathKind = FileKind | "folder";
 
@@ -54,7 +55,8 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
     for (const [name, files] of groupBy(segments, parentDirectory)) found.push({ name, format: "segments", files });
     const folders = named.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
     const read = [...folders, ...found.flatMap(({ files }) => files)];
-    const skipped = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);
+    const unread = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);
+    const skipped = await withHarmlessEmptyFiles(unread, read);
     return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
   });
 }
@@ -125,7 +127,8 @@ async function contentsOf(folder: string): Promise<Contents> {
   if (recordings.some(({ format }) => format !== "log")) {
     return { found: recordings, skipped: await logsBesideRecordings(folder, recordings.flatMap(({ files }) => files)) };
   }
-  const { files, skipped } = await logsInFolder(folder, recordings.map(({ name }) => name));
+  const logs = await logsInFolder(folder, recordings.map(({ name }) => name));
+  const { files, skipped } = await withNumberedLogs(folder, logs);
   return { found: files.map((name) => ({ name, format: "log", files: [name] })), skipped };
 }
 

@@ -129,7 +129,7 @@ export async function logNamesIn(folder: string, depth: number): Promise<LogName
 }
 
 /** Binary files such as Raft log segments have zero bytes near the start. A compressed file may be a log. */
-async function isBinary(path: string): Promise<boolean> {
+export async function isBinary(path: string): Promise<boolean> {
   const head = await contentHead(path, 512);
   return describeOtherCompression(head) === null &&
     decodeLines(head, { fatal: false }).some((line) => line.includes("\0", 1));

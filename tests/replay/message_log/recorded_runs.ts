@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import fc from "fast-check";
 import { Log, type Message, type Node, type NodeId, step } from "../../../core/mod.ts";
-import { recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { type RecordedLog, recordLog, type RecordLogOptions } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import type { LogReport } from "../../../effects/replay/message_log/report.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
@@ -62,9 +62,14 @@ const MAX_ACTIONS = 50;
  * A run with message loss, duplication, slow disks, crashes, snapshots and membership changes. Runs with the same seed
  * are equal until half of their actions are done, and differ from then on if their `variant` does.
  */
-export function recordRun(seed: number, { receive, restart }: Mistake = {}, variant = 0): RecordedRun {
+export function recordRun(
+  seed: number,
+  { receive, restart }: Mistake = {},
+  variant = 0,
+  record: (options?: RecordLogOptions) => RecordedLog = recordLog,
+): RecordedRun {
   const random = seededRandom(seed).next;
-  const shared = recordLog();
+  const shared = record();
   const processes: (ProcessLog & { readonly lines: string[]; readonly sharedLines: number[] })[] = [];
   const running = new Map<NodeId, { readonly start: Node; readonly first: Node; readonly step: Reducer }>();
   const reducer: Reducer = (node, given) => {
@@ -81,7 +86,7 @@ export function recordRun(seed: number, { receive, restart }: Mistake = {}, vari
       processes.push({ node: start.id, lines, sharedLines, rest: "" });
       // Each process has a clock of its own, and every third run has no clocks.
       const skew = Math.round(random() * MAX_SKEW_MS);
-      const log = recordLog({
+      const log = record({
         ...seed % 3 !== 0 && { now: () => skew + shared.lines.length },
         write: (line) => void (lines.push(line), sharedLines.push(shared.lines.length)),
         step,

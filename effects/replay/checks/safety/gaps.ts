@@ -45,6 +45,7 @@ export type GapKind =
   // What the saved form has lost.
   | "noHeader"
   | "unfolded"
+  | "lostSteps"
   | "rotated"
   // What the messages show to be missing.
   | "noMessages"

@@ -128,6 +128,7 @@ class ScenarioPlayer {
         if (!repeatState(host, action.state, action.origin)) return;
         return void this.#events.push({
           type: action.origin.recovery ? "restart" : "jump",
+          isRepeated: action.isRepeated,
           line,
           at,
           state: host.node,

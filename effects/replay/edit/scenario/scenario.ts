@@ -49,7 +49,7 @@ type Deed =
   | { readonly type: "change"; readonly message: Message | null; readonly isRequested: boolean }
   | SnapshotReport
   | { readonly type: "compact"; readonly index: Mark<CompactionName>; readonly isAllowed: boolean }
-  | { readonly type: "state"; readonly state: Node; readonly origin: Origin }
+  | { readonly type: "state"; readonly state: Node; readonly origin: Origin; readonly isRepeated?: boolean | undefined }
   /** The host returns to the state that the node had after the action `to`. */
   | { readonly type: "rewind"; readonly to: number }
   /** The host states a text for the entry that has this key. */
@@ -188,11 +188,11 @@ class ScenarioBuilder {
   }
 
   #takeState(event: StateEvent): void {
-    const { state, type } = event;
+    const { isRepeated, state, type } = event;
     const origin = this.#hosts.stated(event);
-    const old = type === "jump" ? this.#recent.find(state) : null;
+    const old = type === "jump" && !isRepeated ? this.#recent.find(state) : null;
     if (origin === null) this.starts.set(state.id, event);
-    else if (old === null) this.#add(state.id, event, { type: "state", state, origin });
+    else if (old === null) this.#add(state.id, event, { type: "state", state, origin, isRepeated });
     else this.#add(state.id, event, { type: "rewind", to: old.step.action - (old.side === "before" ? 1 : 0) });
   }
 

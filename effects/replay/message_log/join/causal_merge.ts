@@ -25,6 +25,7 @@ import {
   confirmsWrite,
   dataDigestOf,
   EVENTS_PER_CALL,
+  groupOf,
   isEmpty,
   type JoinHooks,
   type ProcessLog,
@@ -204,7 +205,7 @@ class CausalMerge {
       const own = lives.map(({ outline }) => outline.log);
       own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
       const start = own[0].starts.get(id);
-      const gaps = start === undefined || isEmpty(start) ? [] : [[0, start.term] as const];
+      const gaps = start === undefined || (isEmpty(start) && !own[0].isResumed) ? [] : [[0, start.term] as const];
       this.#senders.set(id, {
         state: undefined,
         storedTerm: 0,
@@ -375,12 +376,12 @@ class CausalMerge {
 /** Only a restart within one file counts, because another file may belong to another run. */
 function hasLostTerm(lives: readonly Life[]): boolean {
   return lives.slice(1).some(({ outline, start }, i) =>
-    outline.log.file === lives[i].outline.log.file && start.term < lives[i].storedTerm
+    groupOf(outline.log) === groupOf(lives[i].outline.log) && start.term < lives[i].storedTerm
   );
 }
 
 function storedTermAfter({ happened }: LogEvent, before: number): number {
-  if ("state" in happened) return happened.state.term;
+  if ("state" in happened) return happened.isRepeated ? 0 : happened.state.term;
   return "message" in happened && confirmsWrite(happened.message) ? Math.max(before, happened.message.term) : before;
 }
 

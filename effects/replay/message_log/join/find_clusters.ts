@@ -12,13 +12,15 @@
 //   start with other entries than those nodes had committed.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
-import { entriesMatch } from "../../checks/invariants/entries.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isJustStarted } from "../hints/host_contract/watcher.ts";
 import { isSameState } from "../native/log_writer.ts";
 import type { Life, Outline } from "./outline.ts";
-import { isEmpty } from "./process_log.ts";
+import { isEmpty, MIN_UNIX_MS } from "./process_log.ts";
+import { byFiles, haveRunTogether, orderOfProcesses } from "./process_order.ts";
+import { compareStarts, haveSameEntry, isUnbroken, keepsState } from "./stored_states.ts";
+import { consecutiveRuns, isNumbered, mayHideRuns, uninterruptedRuns } from "./numbered_runs.ts";
 
 /** Processes that are taken for one run. */
 export type Cluster = readonly Outline[];
@@ -34,12 +36,13 @@ export interface FoundCluster {
 const MAX_PREDECESSORS = 8;
 
 export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
-  const parts = partsOf(outlines);
+  const isUnclear = mayHideRuns(outlines);
+  const parts = partsOf(outlines, isUnclear);
   const [clusters, partSets] = [new DisjointSets(parts), new DisjointSets(parts)];
   const hasRivals = haveRivals(outlines, partSets);
   const entangled: Outline[] = [];
   const tie = ([a, b]: Tie): void => {
-    if (clusters.of(a) === clusters.of(b)) return;
+    if (clusters.of(a) === clusters.of(b) || (isUnclear && !haveRunTogether(a, b))) return;
     const rivals = hasRivals ? countRivals(clusters.of(a), clusters.of(b)) : 0;
     if (rivals === 0) clusters.unite(a, b);
     // One node may have restarted empty. If more have two beginnings, a message has passed between two runs.
@@ -56,12 +59,12 @@ export function findClusters(outlines: readonly Outline[]): readonly FoundCluste
     ready.forEach(tie);
     open = open.filter((one) => !ready.has(one));
   }
-  if (!hasRivals && clusters.all.length > 1) uniteConsecutive(outlines, clusters);
+  if (!hasRivals && !isUnclear && clusters.all.length > 1) uniteConsecutive(outlines, clusters);
   const tangled = new Set(entangled.map((one) => clusters.of(one)));
   return [...groupBy(parts, ([first]) => clusters.of(first))].flatMap(([cluster, own]) => {
     const fit = fitTogether(own);
     const isDoubtful = hasRivals ? tangled.has(cluster) || !fit : haveOtherHistories(own);
-    const mayBeSeveralRuns = hasRivals || !fit;
+    const mayBeSeveralRuns = hasRivals || isUnclear || !fit;
     return (isDoubtful ? own.map((part) => [part]) : [own]).map((parts) => ({ parts, mayBeSeveralRuns }));
   });
 }
@@ -98,12 +101,18 @@ function uniteConsecutive(outlines: readonly Outline[], clusters: DisjointSets<O
 // ---- Files ----
 
 /** The processes of a file belong to one run, unless the whole cluster was created again while the files were kept. */
-function partsOf(outlines: readonly Outline[]): readonly Cluster[] {
-  const files = [...groupBy(outlines, ({ log }) => log.file).values()];
-  const chains = files.flatMap((file) => [...livesByNode(file).values()]);
-  if (!isCreatedAgain(chains)) return files;
-  const parts = new DisjointSets(outlines.map((one) => [one]));
-  for (const lives of chains) {
+function partsOf(outlines: readonly Outline[], isUnclear: boolean): readonly Cluster[] {
+  const files = byFiles(outlines).flatMap(consecutiveRuns);
+  const chains = files.flatMap((file) => [...livesByNode(file).values()])
+    .map((lives) => isNumbered(lives) ? orderOfProcesses(lives).lives : lives);
+  const isNew = isCreatedAgain(chains);
+  if (!isNew && !isUnclear) return files;
+  const parts = new DisjointSets([...groupBy(outlines, ({ log }) => log.recorder ?? log).values()]);
+  const fileSets = new DisjointSets(files);
+  for (const run of isUnclear ? uninterruptedRuns(outlines) : []) {
+    for (const own of groupBy(run, (one) => fileSets.of(one)).values()) for (const one of own) parts.unite(own[0], one);
+  }
+  for (const lives of chains.filter((one) => !isNumbered(one) || (!isUnclear && orderOfProcesses(one).isCertain))) {
     lives.forEach((life, i) => {
       if (i > 0 && !beginsAnew(life, lives[0])) parts.unite(lives[i - 1].outline, life.outline);
     });
@@ -112,7 +121,7 @@ function partsOf(outlines: readonly Outline[]): readonly Cluster[] {
 }
 
 function beginsAnew(life: Life, first: Life): boolean {
-  return isEmpty(life.start) || areRivals(life, first);
+  return !life.outline.log.isResumed && (isEmpty(life.start) || areRivals(life, first));
 }
 
 /** Whether most nodes begin anew in their files, and none of them then hears from a node that has kept running. */
@@ -181,13 +190,9 @@ function livesByNode(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
   return groupBy(cluster.flatMap(({ lives }) => [...lives.values()]), ({ start }) => start.id);
 }
 
-function compareStarts(a: Life, b: Life): number {
-  const others = b.rank;
-  return a.rank.map((value, i) => value - others[i]).find((difference) => difference !== 0) ?? 0;
-}
-
 /** Whether two lives of a node start in the same state, and neither can have stored it for the other. */
 function areRivals(a: Life, b: Life): boolean {
+  if (a.outline.log.isResumed || b.outline.log.isResumed) return false;
   return compareStarts(a, b) === 0 && (isEmpty(a.start) || (a.hasWritten && b.hasWritten));
 }
 
@@ -207,27 +212,10 @@ function countRivals(a: Cluster, b: Cluster): number {
   ).length;
 }
 
-/** Whether both lives have the same entry at an index. Null if one of them has compacted it. */
-function haveSameEntry({ end: { log: a } }: Life, { start: { log: b } }: Life, index: number): boolean | null {
-  if (index === 0 || !a.knows(index) || !b.knows(index)) return null;
-  return entriesMatch(a.at(index) ?? a.snapshot, b.at(index) ?? b.snapshot);
-}
-
-/** Whether a life starts with everything that the previous one had stored. */
-function keepsState(previous: Life, life: Life): boolean {
-  const { log, term } = life.start;
-  return term >= previous.storedTerm && log.lastIndex >= previous.storedIndex &&
-    haveSameEntry(previous, life, previous.storedIndex) !== false;
-}
-
-function isUnbroken(lives: readonly Life[]): boolean {
-  return lives.every((life, i) => i === 0 || keepsState(lives[i - 1], life));
-}
-
 /** Whether a life starts with a state that the previous one has shown. */
 function resumes(previous: Life, life: Life): boolean {
   const [{ end }, { start }] = [previous, life];
-  if (!isJustStarted(start)) return isSameState(end, start);
+  if (!isJustStarted(start) && !life.outline.log.isResumed) return isSameState(end, start);
   const index = Math.min(end.log.lastIndex, start.log.lastIndex);
   return index === 0 ? start.term > 0 && start.term === end.term : haveSameEntry(previous, life, index) === true;
 }
@@ -289,8 +277,11 @@ function haveOtherData(previous: Life, next: Life): boolean {
 export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
   const files = groupBy(cluster, ({ log }) => log.file);
   return new Map([...livesByNode(cluster)].map(([id, logged]) => {
+    if (isNumbered(logged)) return [id, orderOfProcesses(logged).lives];
     const { file } = logged[0].outline.log;
     const isOneFile = logged.every(({ outline }) => outline.log.file === file);
+    // A repeated state says nothing about what is stored.
+    if (isOneFile && logged.some(({ outline }) => outline.log.isResumed)) return [id, logged];
     const times = logged.map(endTimeOf);
     const hasDates = times.every((time) => time >= MIN_UNIX_MS);
     const isChronological = hasDates && times.every((time, i) => i === 0 || time > times[i - 1]);
@@ -300,9 +291,6 @@ export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Lif
     return [id, (!isOneFile && !hasDates) || isUnbroken(byState) ? byState : apparent];
   }));
 }
-
-/** Smaller times count from the start of a process. */
-const MIN_UNIX_MS = 1e11;
 
 function endTimeOf({ outline: { log: { events } } }: Life): number {
   return events.findLast(({ happened }) => "message" in happened)?.at ?? 0;

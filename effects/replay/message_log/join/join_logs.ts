@@ -11,8 +11,11 @@ import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
 import type { Hole, Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
-import { Outline, outlinesOf } from "./outline.ts";
+import { type Life, Outline, outlinesOf } from "./outline.ts";
 import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "./process_log.ts";
+import { orderOfProcesses } from "./process_order.ts";
+import type { NumberedRun } from "../hints/host_contract/lost_steps.ts";
+import { isNumbered } from "./numbered_runs.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {
@@ -38,6 +41,7 @@ export interface MergedFiles {
     readonly missing: readonly NodeId[];
     /** The deliveries in the run's excerpts. */
     readonly unfolded?: Events;
+    readonly numbered?: NumberedRun | undefined;
   }[];
   readonly placeOf: (line: number) => { readonly file: number; readonly line: number };
 }
@@ -51,6 +55,7 @@ interface Run {
 interface Merge {
   readonly order: MergedOrder;
   readonly agreement: Agreement;
+  readonly numbered: NumberedRun | undefined;
 }
 
 export function joinLogs(
@@ -81,7 +86,9 @@ export function joinLogs(
     const merges = (): readonly Merge[] => own.map(({ cluster, merge }) => merge ?? mergeCluster(cluster, hooks));
     return {
       files,
-      merged: outlines.length === 1 && all.length === 0 ? null : numberLines(merges(), all.filter(belongs)),
+      merged: outlines.length === 1 && all.length === 0 && isWhole(outlines[0].log)
+        ? null
+        : numberLines(merges(), all.filter(belongs)),
       isIncomplete: newNodes.size === 0 ||
         starts.some(({ configuration }) => configuration.voters.some((id) => !nodes.has(id))),
       isIsolated: isolated.has(own),
@@ -89,6 +96,15 @@ export function joinLogs(
       uncheckedMessages: all.reduce((sum, one) => sum + (belongs(one) ? 0 : countMessages(one.events)), 0),
     };
   });
+}
+
+/** Whether a single log needs no merge, which finds out what numbered lines lack. */
+function isWhole({ events, isResumed, recorder, starts }: ProcessLog): boolean {
+  if (isResumed || recorder === undefined) return !isResumed;
+  const hasAllVoters = [...starts.values()].every(({ configuration }) =>
+    configuration.voters.every((id) => starts.has(id))
+  );
+  return !recorder.isInLossyLog && (hasAllVoters || nodesIn([{ events }]).every((id) => id === 0 || starts.has(id)));
 }
 
 /** The groups whose nodes only wait, and appear in no other log, such as a node that was started but never added. */
@@ -192,7 +208,27 @@ function mergeCluster(cluster: Cluster, hooks: JoinHooks): Merge {
       started.add(node);
     });
   }
-  return { order, agreement: mergeByCause(logs, successions, order, hooks) };
+  const agreement = mergeByCause(logs, successions, order, hooks);
+  const hasNumbers = logs.some(({ isResumed, recorder }) => isResumed || recorder !== undefined);
+  return { order, agreement, numbered: hasNumbers ? numberedRunOf(logs, successions, agreement) : undefined };
+}
+
+function numberedRunOf(
+  logs: readonly ProcessLog[],
+  successions: ReadonlyMap<NodeId, readonly Life[]>,
+  { missing }: Agreement,
+): NumberedRun {
+  const nodesWith = (test: (lives: readonly Life[]) => boolean | undefined): ReadonlySet<NodeId> =>
+    new Set([...successions].flatMap(([id, lives]) => test(lives) ? id : []));
+  const starts = logs.flatMap(({ starts }) => [...starts.values()]);
+  const isPartOfRun = !starts.some(isEmpty) && starts[0].configuration.voters.some((id) => !successions.has(id));
+  return {
+    starts: new Set(starts),
+    unordered: nodesWith((lives) => isNumbered(lives) && !orderOfProcesses(lives).isCertain),
+    truncated: nodesWith((lives) => lives[lives.length - 1].outline.log.recorder?.hasLostEnd),
+    hasLostLines: missing.size > 0 || isPartOfRun ||
+      logs.some(({ isResumed, recorder }) => isResumed || recorder?.isInLossyLog),
+  };
 }
 
 function filesOf(runs: readonly Run[]): readonly number[] {
@@ -213,10 +249,13 @@ function numberLines(merges: readonly Merge[], excerpts: readonly Excerpt[]): Me
   for (const excerpt of excerpts) {
     excerpt.events.forEach((event, i) => void (peerMessageOf(event) !== null && merges[0].order.push(excerpt, i)));
   }
+  // A run that lacks a node may belong to one of the others.
+  const hasLostLines = merges.some(({ numbered }) => numbered?.hasLostLines);
   let total = 0;
   const offsets = merges.map(({ order }) => (total += order.length) - order.length);
   return {
-    runs: merges.map(({ agreement, order }, i) => ({
+    runs: merges.map(({ agreement, numbered, order }, i) => ({
+      numbered: numbered && { ...numbered, hasLostLines },
       events: order.events(offsets[i]).slice(0, folded[i]),
       missing: [...agreement.missing].sort((a, b) => a - b),
       unfolded: order.events(offsets[i]).slice(folded[i]),

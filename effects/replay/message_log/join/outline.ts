@@ -23,8 +23,8 @@ export class Life {
 
   constructor(readonly outline: Outline, readonly start: Node) {
     this.end = start;
-    this.storedTerm = start.term;
-    this.storedIndex = start.commit;
+    this.storedTerm = outline.log.isResumed ? 0 : start.term;
+    this.storedIndex = outline.log.isResumed ? 0 : start.commit;
   }
 
   /** Orders the lives of a correct node, because none of these values falls while the earlier ones stay equal. */

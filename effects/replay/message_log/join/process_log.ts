@@ -14,6 +14,7 @@ import type { LogReader } from "../native/log_reader.ts";
 export interface ProcessLog {
   /** The position of its file among those that are read. */
   readonly file: number;
+  readonly headerLine: number;
   /** The nodes that the process ran, each with its first state. */
   readonly starts: ReadonlyMap<NodeId, Node>;
   /** The events of those nodes. */
@@ -22,7 +23,37 @@ export interface ProcessLog {
   readonly implied: readonly LogEvent[];
   /** The places among its events at which lines may be lost, in order. */
   readonly seams: readonly Seam[];
+  /** Whether it begins with repeated states, so that its process has taken earlier steps. */
+  readonly isResumed: boolean;
+  /** Set if its file has numbered lines. The parts of a process that has lost lines share one. */
+  readonly recorder?: Recorder;
 }
+
+export interface Recorder {
+  /** The same for all processes whose lines share files. */
+  readonly group: number;
+  /** Whether any recorder in those files has lost lines. */
+  readonly isInLossyLog: boolean;
+  /** Whether some node in those files has several processes that begin empty, or whose beginning is lost. */
+  readonly mayHaveRivals: boolean;
+  /** Whether lines are known to be missing after its last log. */
+  readonly hasLostEnd: boolean;
+  /** The times of its first and its last step, also if they are not folded. */
+  readonly times?: readonly [first: number | null, last: number | null];
+  /** Its first and its last line, and what knows the order of two lines. */
+  readonly place: {
+    readonly first: number;
+    readonly last: number;
+    readonly files: { precedes(line: number, other: number): boolean };
+  } | null;
+}
+
+export function groupOf({ file, recorder }: ProcessLog): number {
+  return recorder?.group ?? file;
+}
+
+/** Smaller times count from the start of a process. */
+export const MIN_UNIX_MS = 1e11;
 
 export interface Seam extends Interruption {
   /** The position of the first event after it. */
@@ -83,7 +114,9 @@ export function processLogsOf(
       ...interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
         .map((one) => ({ ...one, position: countBefore(own, one.line) })),
     ].filter(({ position }) => position < own.length);
-    const log = { file, starts, events: own, implied: [...header].filter(({ node }) => !starts.has(node)), seams };
+    const isResumed = header.some(({ happened }) => "isRepeated" in happened);
+    const implied = isResumed ? [] : [...header].filter(({ node }) => !starts.has(node));
+    const log = { file, headerLine: line, starts, events: own, implied, seams, isResumed };
     const loss = seams.find(({ isCertain }) => isCertain);
     if (loss === undefined) return [log];
     const parts = truncatedAt(log, loss.position);
@@ -105,7 +138,7 @@ export function truncatedAt(log: ProcessLog, position: number): ProcessLogs {
   };
 }
 
-function stateOf({ happened }: LogEvent): Node | null {
+export function stateOf({ happened }: LogEvent): Node | null {
   return "state" in happened ? happened.state : null;
 }
 

@@ -174,6 +174,9 @@ function headerIn(text: string): Readonly<Record<string, unknown>> | null {
 /** How `recordLog` begins a header. */
 export const RECORDED_HEADER_START = '{"version":"';
 
+/** How it ends a header whose nodes are already running. */
+export const REPEATED_HEADER_END = '"repeated":true,"disk":"logged"}';
+
 /** The starts of a header, and of a step or a state, exactly as `recordLog` writes them. They may follow any text. */
 export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
 export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;

@@ -27,6 +27,7 @@ import {
   RECORDED_HEADER_START,
   RECORDED_STEP,
   recordedHeaderStart,
+  REPEATED_HEADER_END,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { newNode, type Node, partialNodeCodec } from "./node.ts";
@@ -256,7 +257,11 @@ export class LogReader implements EventReader {
     return { node, at: hasTime ? at : null, line: this.#line, happened: { message } };
   }
 
-  #readHeader(value: unknown): readonly LogEvent[] {
+  #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
+    // In any other place, a field of that name is a remark.
+    const isRepeated = this.#lastText.endsWith(REPEATED_HEADER_END) && "version" in whole;
+    const { repeated: _, ...others } = whole;
+    const value = isRepeated ? others : whole;
     const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
@@ -274,7 +279,10 @@ export class LogReader implements EventReader {
       isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
     );
     this.headers.push({ line: this.#line, states, starts: new Map() });
-    return states.map((state) => this.#stateEvent(state, null));
+    return states.map((state) => ({
+      ...this.#stateEvent(state, null),
+      ...isRepeated && { happened: { state, isRepeated } },
+    }));
   }
 
   #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {

@@ -32,16 +32,31 @@ export class LogWriter {
       return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
     }
     if (isFresh) this.#founder = node;
-    const { major, minor } = versionFor(options);
-    const version = `${major}.${minor}`;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
-    return [JSON.stringify({ version, ...first, disk: "logged" })];
+    return [JSON.stringify({ version: versionOf(node), ...first, disk: "logged" })];
+  }
+
+  /** Returns a header with the states of running nodes. The later lines then do not depend on any earlier one. */
+  repeat(nodes: readonly Node[]): string {
+    this.#founder = null;
+    for (const { id } of nodes) this.#begun.add(id);
+    return JSON.stringify({
+      version: versionOf(nodes[0]),
+      nodes: nodes.map(Node.encode),
+      repeated: true,
+      disk: "logged",
+    });
   }
 
   /** Returns the line that delivers `message` to node `id`. */
   message(id: NodeId, message: Message, at: number | null = null): string {
     return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
   }
+}
+
+function versionOf({ options }: Node): string {
+  const { major, minor } = versionFor(options);
+  return `${major}.${minor}`;
 }
 
 /** Whether `node` is a freshly bootstrapped member of `voters`. */

@@ -4,6 +4,7 @@ import type { Node } from "../../../../core/node.ts";
 import { type Step, step as coreStep } from "../../../../core/step.ts";
 import { Message } from "./message.ts";
 import { isSameState, LogWriter } from "./log_writer.ts";
+import { type Numbering, numberingFor } from "./numbering.ts";
 
 /** Options for {@linkcode recordLog}. */
 export interface RecordLogOptions {
@@ -13,6 +14,17 @@ export interface RecordLogOptions {
   readonly write?: (line: string) => void;
   /** The reducer to wrap. Default: the core's `step`. */
   readonly step?: (node: Node, message: Message) => Step;
+}
+
+/** The options of {@linkcode recordLog}, including the numbering of lines. */
+export interface NumberedLogOptions extends RecordLogOptions {
+  /**
+   * Begins each line with the recorder's id, the line's number and a checksum, and repeats the nodes' states after each
+   * megabyte. `replay` then finds the lines in any logger's output, and knows which are missing. With `true`, the id is
+   * random. A given `id` must differ for each call of `recordLog`, also after a restart, and must have 1 to 64 ASCII
+   * letters, digits, `.`, `_` or `-`. Default: false.
+   */
+  readonly numbered?: boolean | { readonly id: string };
 }
 
 /** A log that is being recorded. */
@@ -27,7 +39,8 @@ export interface RecordedLog {
 
 /**
  * Creates a message log. Call its `step` instead of the core's. If the nodes are separate processes, give each its own
- * log, and append it to one file per node. `replay` checks a directory of such files as one run.
+ * log, and append it to one file per node. `replay` checks a directory of such files as one run. With
+ * `numbered: true`, the lines may also pass through any logger.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -44,16 +57,28 @@ export interface RecordedLog {
  * ]);
  * ```
  */
-export function recordLog({ now, step = coreStep, write }: RecordLogOptions = {}): RecordedLog {
+export function recordLog(options: NumberedLogOptions | RecordLogOptions = {}): RecordedLog {
+  return recordWith(numberingFor("numbered" in options && options.numbered), options);
+}
+
+export function recordWith(
+  numbering: Numbering | null,
+  { now, step = coreStep, write }: RecordLogOptions,
+): RecordedLog {
   const writer = new LogWriter();
   const nodes = new Map<NodeId, Node>();
   const lines: string[] = [];
-  const add = write ?? ((line: string): void => void lines.push(line));
+  const emit = write ?? ((line: string): void => void lines.push(line));
+  const add = (json: string): void => emit(numbering?.mark(json) ?? json);
   return {
     lines,
     text: () => lines.map((line) => `${line}\n`).join(""),
     step: (before, message) => {
       const at = now?.() ?? null;
+      const repeated = numbering?.isRepeatDue && nodes.size > 0
+        ? numbering.repeat(() => writer.repeat([...nodes.values()]))
+        : null;
+      if (repeated !== null) emit(repeated);
       const last = nodes.get(before.id);
       // Log the state if it is not the result of the previous step, as after a restart.
       if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);

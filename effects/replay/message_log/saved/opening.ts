@@ -2,18 +2,19 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { ForeignReader } from "../foreign/foreign_reader.ts";
-import { isUnreadable } from "../log_event.ts";
+import { isUnreadable, MAX_LINE_CHARS } from "../log_event.ts";
 import { isHeaderLine, PROGRAM_STEP, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
 import { isRecordedStep } from "../native/log_reader.ts";
 import { isEndOfObject } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";
 import type { Passes, SavedLog } from "./saved_log.ts";
+import { LineScanner } from "../numbered/line_scanner.ts";
 
 export interface Opening {
   /**
    * - `header`: a native header comes first, at most after a banner.
    * - `steps`: lines of `recordLog` that may continue an earlier file. A collector's records always may.
-   * - `foreign`: any other messages.
+   * - `foreign`: any other messages, or numbered lines, which need no file before them.
    * - `damaged`: only lines that look like messages.
    */
   readonly kind: "header" | "steps" | "foreign" | "damaged" | "text" | "empty";
@@ -58,6 +59,8 @@ class OpeningReader {
   clock: string | null = null;
   readonly nodes = new Set<NodeId>();
   readonly #foreign = new ForeignReader();
+  #isNumbered = false;
+  readonly #scanner = new LineScanner({ intact: () => void (this.#isNumbered = true) }, MAX_LINE_CHARS);
   beginsWithinLine = false;
   /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
   #listsNodes = false;
@@ -68,6 +71,11 @@ class OpeningReader {
   take(line: SavedLine): boolean {
     const { interruption, source, text } = line;
     if (this.isRecorded) return this.#takeStep(line);
+    this.#scanner.take(line);
+    if (this.#isNumbered) {
+      this.kind = "foreign";
+      return false;
+    }
     if (text.trim() === "" && interruption?.isCertain !== true) return true;
     if (this.kind === "empty") [this.beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
     const header = text.startsWith("{") && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;

@@ -21,6 +21,7 @@ import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./col
 import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
+import { EXACT_MARKER } from "../native/marker.ts";
 
 /** Compose may show the times of a container whose program writes records. */
 const MAX_COLLECTORS = 4;
@@ -102,6 +103,10 @@ export class LineRestorer {
       this.#previous = raw;
       return this.#wrapped.pushStep(line);
     }
+    if (EXACT_MARKER.test(raw) && raw.endsWith("}}") && !raw.includes("\x1b")) {
+      this.#previous = raw;
+      return this.#wrapped.pushWhole(line);
+    }
     const text = raw.replace(LEADING_MARKS, "");
     if (raw.startsWith("\0") && this.line > 1) this.#wrapped.push(seamAt(line, "the file has zero bytes"));
     this.#takeElements({ ...line, text });
@@ -139,7 +144,7 @@ export class LineRestorer {
       const element = text.slice(start, next.lastIndex = end = elementEnd);
       const string = element.startsWith('"') ? O.toNullable(O.tryCatch((): string => JSON.parse(element))) : null;
       // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
-      if ((string !== null || isRecordedLine(element)) && numbered++ > 0) this.line++;
+      if ((string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) && numbered++ > 0) this.line++;
       this.#unwrap(plainLine(string ?? element, this.line), 0);
     }
     const rest = text.slice(end);
@@ -150,7 +155,7 @@ export class LineRestorer {
   }
 
   #unwrap(line: SavedLine, depth: number): void {
-    const text = line.text.includes("\x1b") ? line.text.replace(COLOR, "") : line.text;
+    const text = withoutColors(line.text);
     const collected = depth < MAX_COLLECTORS ? this.#records.read(text) ?? withoutPrefix(text) : null;
     if (collected !== null) return this.#takeCollected(line, collected, depth);
     if (RECORD_START.test(text) && !text.trimEnd().endsWith("}")) {
@@ -226,6 +231,10 @@ export class LineRestorer {
       source: (source ?? "") + prefix.replace(TIMESTAMP, "").replace(COUNTER, "").replace(/\s+/g, " "),
     };
   }
+}
+
+export function withoutColors(text: string): string {
+  return text.includes("\x1b") ? text.replace(COLOR, "") : text;
 }
 
 /** Whether a line is an array that the program itself has printed, such as its arguments, or a time and a message. */

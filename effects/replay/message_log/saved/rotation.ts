@@ -49,12 +49,20 @@ const MIN_UNIX_MS = 1e11;
 /** A file begins a new run if this many of its first messages are behind the previous file. Fewer may just be late. */
 const MIN_REPEATED_MESSAGES = 3;
 
-export function* findLogs(names: readonly string[], maxLineChars?: number): Passes<FoundLogs> {
-  const logOf = (parts: readonly LogPart[]): SavedLog => new SavedLog(parts, maxLineChars);
+/** `rests` has the files with numbered lines, each with its other lines, or with null if it has none. */
+export function* findLogs(
+  names: readonly string[],
+  rests: ReadonlyMap<number, LogPart["hasLine"] | null>,
+  maxLineChars?: number,
+): Passes<FoundLogs> {
+  const logOf = (parts: readonly LogPart[]): SavedLog =>
+    new SavedLog(parts.map((part) => ({ ...part, hasLine: rests.get(part.file) ?? undefined })), maxLineChars);
   const chains: (readonly Part[])[] = [];
   const doubts = new Map<number, string>();
   const unrelated: string[] = [];
-  for (const generations of rotationsIn(names)) {
+  for (const rotation of rotationsIn(names)) {
+    const generations = rotation.filter(({ file }) => rests.get(file) !== null);
+    if (generations.length === 0) continue;
     const candidates: Candidate[] = [];
     for (const one of generations.length > 1 ? generations : []) {
       candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });

@@ -57,6 +57,8 @@ export interface LogPart {
   readonly name: string;
   /** Whether its number shows that the file before it is missing. */
   readonly followsGap?: boolean;
+  /** If the file also has numbered lines: whether one of its lines belongs to this log. */
+  readonly hasLine?: ((line: number) => boolean) | undefined;
 }
 
 /** @ignore */
@@ -80,6 +82,19 @@ export class SavedLog {
     return this.parts.length > 1;
   }
 
+  /** Whether some of its files also have numbered lines. */
+  get isMixed(): boolean {
+    return this.parts.some(({ hasLine }) => hasLine !== undefined);
+  }
+
+  /**
+   * Null if `read` passes the lines in the order in which they count. Otherwise it gives each line's position in that
+   * order, from 1, or 0 for a line that adds nothing.
+   */
+  positions(): ((line: number) => number) | null {
+    return null;
+  }
+
   /** Each part as a log of its own. */
   split(): readonly SavedLog[] {
     return this.parts.map((part) => new SavedLog([part], this.#maxLineChars));
@@ -87,9 +102,18 @@ export class SavedLog {
 
   /** The file of a line, and its number there. */
   readonly locate = (line: number): { readonly file: string; readonly line: number } => {
-    const at = lastUpTo(this.#offsets.length, (i) => this.#offsets[i], line - 1);
+    const at = this.#partOf(line);
     return { file: this.parts[at].name, line: line - this.#offsets[at] };
   };
+
+  #partOf(line: number): number {
+    return lastUpTo(this.#offsets.length, (i) => this.#offsets[i], line - 1);
+  }
+
+  #hasLine(line: number): boolean {
+    const at = this.#partOf(line);
+    return this.parts[at].hasLine?.(line - this.#offsets[at]) ?? true;
+  }
 
   /** Such as `node-1.log:12`. */
   describe(number: number): string {
@@ -103,7 +127,8 @@ export class SavedLog {
    */
   *read(take: (line: SavedLine) => boolean, isStrict: boolean = false): Passes<number> {
     let wantsMore = true;
-    const restorer = new LineRestorer((line) => void (wantsMore &&= take(line)), this.#maxLineChars);
+    const takeOwn = this.isMixed ? (line: SavedLine): boolean => !this.#hasLine(line.line) || take(line) : take;
+    const restorer = new LineRestorer((line) => void (wantsMore &&= takeOwn(line)), this.#maxLineChars);
     const repeats = new RepeatedLines((line) => restorer.push(line), (count) => restorer.line += count);
     const receiver = this.isRotated ? repeats : restorer;
     const decoding = {

@@ -55,6 +55,12 @@ export class WrappedLines {
     this.#width = Math.max(this.#width, line.text.length);
   }
 
+  /** A faster `push` for a line that neither continues another nor is continued here. */
+  pushWhole(line: SavedLine): void {
+    if (this.#held.length > 0) this.flush();
+    this.#take(line);
+  }
+
   flush(): void {
     for (const line of this.#held) this.#take(line);
     this.#held = [];
@@ -90,7 +96,7 @@ function isJson(text: string): boolean {
 }
 
 /** Follows the braces of a JSON object that arrives in parts. */
-class OpenObject {
+export class OpenObject {
   #depth = 0;
   #position: "outside" | "inString" | "afterBackslash" = "outside";
 

@@ -12,6 +12,7 @@ import { hintKindOf } from "./rules.ts";
 import { Ticks } from "./ticks.ts";
 import { type Finding, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
 import { WrongReports } from "./wrong_reports.ts";
+import type { LostSteps } from "./lost_steps.ts";
 
 const MIN_LOST_STEPS = 10;
 /** The later mistakes usually follow from the first. */
@@ -34,8 +35,14 @@ export class HostCheck {
   #isStopped = false;
 
   /** `isJoined` means that the order of the steps was reconstructed from the logs of several processes. */
-  constructor(isJoined: boolean) {
-    this.#watchers = [new Restarts(isJoined), new Membership(), new WrongReports(), new OverdueReports(), new Ticks()];
+  constructor(isJoined: boolean, readonly lostSteps: LostSteps | null = null) {
+    this.#watchers = [
+      new Restarts(isJoined, lostSteps),
+      new Membership(),
+      new WrongReports(),
+      new OverdueReports(),
+      new Ticks(),
+    ];
   }
 
   /** Whether the host has stepped an old state. Its later changes of state then do not show that lines are missing. */
@@ -43,10 +50,11 @@ export class HostCheck {
     return this.#oldState !== null;
   }
 
-  started(node: Node, line: number): void {
+  started(node: Node, line: number, isRepeated: boolean = false): void {
     if (this.#isStopped) return;
-    const isResumed = !isJustStarted(node);
-    if (isResumed || this.#isNeverKept(node)) this.#oldState = this.#findOldState(node, line);
+    const isResumed = isRepeated || !isJustStarted(node);
+    // An idle node returns to its earlier states, so one that follows a gap may look old.
+    if (!isRepeated && (isResumed || this.#isNeverKept(node))) this.#oldState = this.#findOldState(node, line);
     if (this.#oldState !== null) return this.stop();
     for (const watcher of this.#watchers) watcher.started(node, line, isResumed);
   }
@@ -65,7 +73,7 @@ export class HostCheck {
   /** One hint for each mistake, in the order in which they began. */
   finish(): readonly HostHint[] {
     const findings = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
-    const ordered = findings.toSorted((a, b) => lineOf(a) - lineOf(b));
+    const ordered = findings.filter((one) => !this.lostSteps?.explains(one)).sort((a, b) => lineOf(a) - lineOf(b));
     const breaches = ordered.map(({ mistake }) => breachOf(mistake));
     return ordered.flatMap((finding, i): readonly HostHint[] => {
       const { mistake, quotes } = finding;

@@ -14,6 +14,7 @@ import { isSelfAddressed } from "../../../common/message_origin.ts";
 import { Hasher, hashHeader } from "../../../recording/hash.ts";
 import type { Observation } from "./mistake_facts.ts";
 import type { Finding, HostStep, Watcher } from "./watcher.ts";
+import type { LostSteps } from "./lost_steps.ts";
 
 /** What is on the disk after a write with `sync`, or at a start. */
 interface Stored {
@@ -54,6 +55,8 @@ class Life {
   readonly overwrites: { readonly line: number; readonly kept: number }[] = [];
   /** Whether the host has reported that it repaired the log before this start. */
   isRepaired = false;
+  /** The highest index that steps which are missing before this start cannot have replaced. */
+  keptByLostSteps = Infinity;
 
   constructor(node: Node, previous: Log | undefined, readonly line: number, readonly isResumed: boolean) {
     const { commit, id, log, term, vote } = node;
@@ -114,25 +117,30 @@ class AwaitedWrites {
 
 export class Restarts implements Watcher {
   readonly #lives = new Map<NodeId, Life[]>();
-  readonly #logs = new Map<NodeId, Log>();
+  readonly #latest = new Map<NodeId, Node>();
   readonly #awaited = new AwaitedWrites();
   readonly #hasher = new Hasher();
   readonly #isJoined: boolean;
 
   /** In a joined run, a delivery may be placed before the step that really sent it, if an earlier one sent its like. */
-  constructor(isJoined: boolean) {
+  constructor(isJoined: boolean, readonly lostSteps: LostSteps | null = null) {
     this.#isJoined = isJoined;
   }
 
   started(node: Node, line: number, isResumed: boolean): void {
-    entryOf(this.#lives, node.id, () => []).push(new Life(node, this.#logs.get(node.id), line, isResumed));
-    this.#logs.set(node.id, node.log);
+    const previous = this.#latest.get(node.id);
+    const life = new Life(node, previous?.log, line, isResumed);
+    if (previous !== undefined && this.lostSteps?.run.starts.has(node) && mayBeOverwritten(previous, node)) {
+      life.keptByLostSteps = previous.commit;
+    }
+    entryOf(this.#lives, node.id, () => []).push(life);
+    this.#latest.set(node.id, node);
   }
 
   stepped({ after, before, line, message, outbox }: HostStep): void {
     const life = this.#lives.get(after.id)?.at(-1);
     if (life === undefined) return;
-    if (after.log !== before.log) this.#logs.set(after.id, after.log);
+    this.#latest.set(after.id, after);
     life.isRepaired ||= message.type === "EntriesLost";
     this.#withSlot(message, after.id, (proof) => {
       if (proof?.line !== 0) return proof;
@@ -145,8 +153,13 @@ export class Restarts implements Watcher {
 
   finish(): readonly Finding[] {
     return [...this.#lives.values()].flatMap((lives) =>
-      lives.flatMap((life, i) => i === 0 ? [] : lossBetween(lives[i - 1], life) ?? [])
+      lives.flatMap((life, i) => i === 0 ? [] : lossBetween(lives[i - 1], life, this.#proofOf(lives[i - 1])) ?? [])
     );
+  }
+
+  /** A message to a peer may also come from a missing step of another life. */
+  #proofOf({ bestProof, ownProof, start }: Life): Proof {
+    return this.lostSteps?.areAfter(start.id, 0) ? ownProof : bestProof;
   }
 
   /** By the line of each restart, the line of the step whose write was certainly durable, or of the previous start. */
@@ -164,6 +177,7 @@ export class Restarts implements Watcher {
     if (kept < before.log.lastIndex) life.overwrites.push({ line, kept });
     for (const message of then) {
       this.#withSlot(message, after.id, (known) => {
+        if (this.lostSteps !== null && mayPrecede(message, life)) return null;
         if (known === undefined) return { stored: life.latest, line: 0, isAmbiguous: false };
         if (known === null || known.stored.life === life) return known;
         known.isAmbiguous = this.#isJoined;
@@ -200,6 +214,20 @@ export class Restarts implements Watcher {
   }
 }
 
+/** Whether an equal message may be waiting for a write from before the state in which a life is resumed. */
+function mayPrecede(message: Message, { isResumed, start }: Life): boolean {
+  return isResumed && "term" in message && message.term <= start.term &&
+    Number(promisedIndexOf(message)) <= start.lastIndex;
+}
+
+/** Whether a leader may have replaced entries between the last logged state of a node and its next start. */
+function mayBeOverwritten({ log, term }: Node, start: Node): boolean {
+  const { last } = start.log;
+  return start.term > term ||
+    (start.term > log.last.term && log.knows(Math.min(last.index, log.lastIndex)) &&
+      !log.matches(last.index, last.term));
+}
+
 function promisedIndexOf(message: Message): number | null {
   switch (message.type) {
     case "Persisted":
@@ -223,9 +251,8 @@ function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): 
   return { life, line, term, vote, commit, lastIndex: log.lastIndex };
 }
 
-function lossBetween(previous: Life, life: Life): Finding | null {
+function lossBetween(previous: Life, life: Life, { line: proofLine, stored: durable }: Proof): Finding | null {
   const { changed, isRepaired, isResumed, line, misplaced, start } = life;
-  const { line: proofLine, stored: durable } = previous.bestProof;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
   const { commit, id: node, lastIndex, term, vote } = start;
   const finding = (mistake: Observation): Finding => ({
@@ -238,7 +265,7 @@ function lossBetween(previous: Life, life: Life): Finding | null {
   });
   const kept = previous.overwrites.reduce(
     (lowest, one) => one.line > durable.line ? Math.min(lowest, one.kept) : lowest,
-    durable.lastIndex,
+    Math.min(durable.lastIndex, life.keptByLostSteps),
   );
   const own = previous.ownProof.stored;
   // The host may have sent the acknowledgement before the write, so that nothing was ever stored.

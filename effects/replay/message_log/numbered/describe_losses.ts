@@ -1,0 +1,41 @@
+// Says which numbered lines are missing or damaged, and what else in their files was not read.
+import { groupBy } from "../../../runtime/group_by.ts";
+import { many } from "../../common/describe.ts";
+import type { OrderedLines } from "./recorder_lines.ts";
+import type { Damage, FileScan } from "./scan_files.ts";
+
+type Describe = (line: number) => string;
+
+export function describeDamage(damage: readonly Damage[], describe: Describe): readonly string[] {
+  return [...groupBy(damage, ({ cause }) => cause)].map(([cause, [{ line }, ...others]]) =>
+    `At ${describe(line)}${others.length === 0 ? "" : ` and in ${many(others.length, "more place")}`}, ${cause}.`
+  );
+}
+
+export function describeGaps(id: string, { gaps, stretches }: OrderedLines, describe: Describe): readonly string[] {
+  if (gaps.length === 0) return [];
+  const [{ first, last, line }, ...others] = gaps;
+  const count = others.reduce((sum, gap) => sum + gap.last - gap.first + 1, 0);
+  const numbers = first === last
+    ? `Line ${first} of recorder ${id} is`
+    : `Lines ${first} to ${last} of recorder ${id} are`;
+  const more = count === 0 ? "" : `, as well as ${many(count, "later line")}`;
+  const resumed = stretches.slice(first === 1 ? 0 : 1).find(({ header }) => header !== null)?.header?.at(0);
+  const effect = resumed === undefined
+    ? "No repeated state follows, so its later steps are not replayed."
+    : `Its steps are replayed from the repeated state at ${describe(resumed.line)}.`;
+  return [`${numbers} missing before ${describe(line)}${more}. ${effect}`];
+}
+
+export function describeUnread({ ignoredStatements, unreadLine }: FileScan, describe: Describe): readonly string[] {
+  return [
+    ...unreadLine === 0 ? [] : [
+      `${describe(unreadLine)} has a line of recordLog without a number, which cannot be read inside other text. ` +
+      "Record every process with numbered: true.",
+    ],
+    ...ignoredStatements.length === 0 ? [] : [
+      `Ignored ${many(ignoredStatements.length, "applied command")}, first at ${describe(ignoredStatements[0])}. ` +
+      "Write `raftfold: applied NODE INDEX TEXT` through the same logger as the numbered lines.",
+    ],
+  ];
+}
