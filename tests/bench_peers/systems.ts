@@ -29,11 +29,18 @@ export const RAFTFOLD: System = {
   forwards: true,
 };
 
+export const START_HOST: System = {
+  name: "startHost",
+  command: RAFTFOLD.command.with(-1, pathOf("host_node.ts")),
+  forwards: false,
+};
+
 /** Builds the Go programs into `directory`. raftfold is the first system. */
 export async function buildSystems(directory: string): Promise<readonly System[]> {
   await go("build", "-buildvcs=false", "-o", directory, "./hashicorp", "./dragonboat");
   return [
     RAFTFOLD,
+    START_HOST,
     { name: "hashicorp/raft", command: [`${directory}/hashicorp`], forwards: false },
     { name: "dragonboat", command: [`${directory}/dragonboat`], forwards: true },
   ];
