@@ -6,8 +6,8 @@
  *
  * ## Use the reducer
  *
- * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. Effects are data, which your own
- * shell carries out. `/host` has the codecs and the recovery for one, and `docs/examples/host.ts` is a complete one.
+ * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. Effects are data, which a shell
+ * carries out. `startHost` of `/host` is that shell, on your storage and your network.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

@@ -10,7 +10,8 @@
 // Start the nodes 1, 2 and 3 in separate terminals, and omit --new at later starts. Each line of a request's body is one
 // command. DELETE removes a member.
 //
-// With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`.
+// With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`. With --numbered,
+// it records numbered lines, which `replay` also reads after a logger or a rotation has handled them.
 import * as raft from "@raftfold/raftfold/core";
 import { startHost } from "@raftfold/raftfold/host";
 import { openFile } from "./host/file_storage.ts";
@@ -18,16 +19,16 @@ import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
 import { portOf, sendToPeer } from "./host/peers.ts";
 import { handle } from "./host/server.ts";
 
-const USAGE = "Usage: [SNAPSHOT_EVERY=10000] host.ts ID [--new] [--record]";
+const USAGE = "Usage: [SNAPSHOT_EVERY=10000] host.ts ID [--new] [--record] [--numbered]";
 const FIRST_VOTERS = [1, 2, 3];
 
 /** Returns a `step` that also logs its input. All runs of a node append to one file, where `replay` sees its restarts. */
-async function recordingStep(id: number): Promise<typeof raft.step> {
+async function recordingStep(id: number, numbered: boolean): Promise<typeof raft.step> {
   const { recordLog } = await import("@raftfold/raftfold/log");
   await Deno.mkdir("logs", { recursive: true });
   // The write is synchronous, so that a killed process has logged the cause of every message that it has sent.
   const write = (line: string): void => Deno.writeTextFileSync(`logs/node-${id}.jsonl`, `${line}\n`, { append: true });
-  return recordLog({ now: Date.now, write }).step;
+  return recordLog({ now: Date.now, numbered, write }).step;
 }
 
 async function main(): Promise<void> {
@@ -42,6 +43,7 @@ async function main(): Promise<void> {
     async (request) => handle(request, await started.promise),
   );
 
+  const numbered = Deno.args.includes("--numbered");
   const host = await startHost({
     id,
     voters: FIRST_VOTERS,
@@ -49,7 +51,7 @@ async function main(): Promise<void> {
     send: sendToPeer,
     machine: keyValueMachine,
     snapshotEvery: Math.ceil(snapshotEvery),
-    step: Deno.args.includes("--record") ? await recordingStep(id) : raft.step,
+    step: numbered || Deno.args.includes("--record") ? await recordingStep(id, numbered) : raft.step,
   });
   started.resolve(host);
   await host.stopped; // a failed write ends the process

@@ -4,8 +4,9 @@ import { gzipSync } from "node:zlib";
 import { createNode } from "../../docs/examples/host/fuzz.ts";
 import { bundle } from "../../effects/replay/viewer/bundle.ts";
 import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
+import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
-import { runDeno } from "../support/process.ts";
+import { runProcess } from "../support/process.ts";
 import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 
@@ -15,27 +16,30 @@ landingTest("startHost passes the whole check of fuzzRaft, with restarts and sna
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);
 });
 
-landingTest("all of /host has at most 55 kB, needs no permission, and does not stop silently", async () => {
-  const code = await bundle(
-    new URL("../../effects/host/", import.meta.url),
-    "mod.ts",
-    "--platform=browser",
-    "--minify",
-  );
-  assertLessOrEqual(gzipSync(code).length, 55_000);
-  assertNotMatch(code, /"node:/);
-  const cwd = tempDirectory();
-  Deno.writeTextFileSync(`${cwd}/host.mjs`, code);
-  Deno.writeTextFileSync(
-    `${cwd}/main.mjs`,
-    `import { memoryHostStorage, startHost } from "./host.mjs";
+landingTest(
+  "all of /host has at most 55 kB, runs in each runtime without permissions, and does not stop silently",
+  async () => {
+    const bundled = (...flags: string[]) =>
+      bundle(new URL("../../effects/host/", import.meta.url), "mod.ts", "--platform=browser", ...flags);
+    assertLessOrEqual(gzipSync(await bundled("--minify")).length, 55_000);
+    const code = await bundled(); // Node would quote the whole minified line before an error
+    assertNotMatch(code, /"node:/);
+    const cwd = tempDirectory();
+    Deno.writeTextFileSync(`${cwd}/host.mjs`, code);
+    Deno.writeTextFileSync(
+      `${cwd}/main.mjs`,
+      `import { memoryHostStorage, startHost } from "./host.mjs";
      const machine = { initial: 0, apply: (_, text) => [0, JSON.parse(text)] };
      const host = await startHost({ id: 1, voters: [1], storage: memoryHostStorage(), send() {}, machine, tickMs: 1 });
      await host.waitForLeader({ timeoutMs: Infinity });
      console.log((await host.propose('"applied"')).right);
      host.propose("{");`,
-  );
-  const { code: exitCode, stderr, stdout } = await runDeno(["run", "main.mjs"], { cwd });
-  assertEquals([exitCode, stdout], [1, "applied\n"]);
-  assertStringIncludes(stderr, "Node 1 has stopped. The machine failed at entry 3");
-});
+    );
+    for (const runtime of [Deno.execPath(), await find(["node"]), await find(["bun"])]) {
+      if (runtime === undefined) continue;
+      const { code, stderr, stdout } = await runProcess(runtime, ["main.mjs"], { cwd });
+      assertEquals([code, stdout], [1, "applied\n"], runtime);
+      assertStringIncludes(stderr, "Node 1 has stopped. The machine failed at entry 3");
+    }
+  },
+);

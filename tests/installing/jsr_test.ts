@@ -127,9 +127,9 @@ describe("the package from JSR", LANDING, () => {
     });
   }
 
-  it("replays the log that the README's shell saves", async () => {
+  it("replays the log that the README's election saves", async () => {
     const cwd = `${project}/${examples.findIndex(({ code }) => code.includes("election.jsonl"))}`;
-    const [, leader] = /node (\d) leads/.exec(await run(["run", "-W", "main.ts"], cwd))!;
+    const [, leader] = /right: \{ id: (\d)/.exec(await run(["run", "-W", "main.ts"], cwd))!;
     assertStringIncludes(
       await run(["run", "-R", "@raftfold/raftfold/cli", "replay", "election.jsonl"], cwd),
       `node ${leader} becomes leader`,
