@@ -2,6 +2,7 @@
 import type { NodeId } from "../../core/entry.ts";
 import { isObject } from "../json/struct.ts";
 import { formatValue } from "../runtime/options/format_value.ts";
+import { hasMethod } from "../runtime/options/types.ts";
 
 /** The options that have a value. An unknown one is refused, because it is misspelled or could collide with a later one. */
 export function definedOptions<A extends object>(given: A, names: readonly string[]): A {
@@ -13,7 +14,8 @@ export function definedOptions<A extends object>(given: A, names: readonly strin
 
 export function refuse(name: string, requirement: string, value: unknown): never {
   const shown = Array.isArray(value) ? `[${value.map(formatValue).join(", ")}]` : formatValue(value);
-  throw new TypeError(`${name} must be ${requirement}, got ${shown}.`);
+  const got = hasMethod("then")(value) ? "a promise. Await it first" : shown;
+  throw new TypeError(`${name} must be ${requirement}, got ${got}.`);
 }
 
 export function areDistinctIds(ids: unknown): ids is readonly NodeId[] {

@@ -83,8 +83,8 @@ Deno.test("startHost, rule 3: a lost snapshot is repeated, but not while the pee
   await leaveBehind(cluster);
   const snapshots = () => cluster.sent.filter(({ type }) => type === "InstallSnapshot").length;
   cluster.delaysOf = ({ type }) => type === "InstallSnapshot" && snapshots() === 1 ? [] : [1];
-  cluster.writeMs = () => snapshots() === 2 ? 600 : 1;
-  await cluster.clock.advance(3_000);
+  cluster.writeMs = () => snapshots() === 2 ? 1_600 : 1;
+  await cluster.clock.advance(4_000);
   assertEquals([cluster.host(3).state, snapshots()], ["abc", 2]);
 });
 
@@ -304,7 +304,7 @@ Deno.test("startHost: a machine that throws, is async or cannot be saved stops t
   const machines = {
     "at entry 2: SyntaxError": () => JSON.parse("{"),
     "must not be async": () => Promise.resolve(["", 0]),
-    "JSON cannot hold an instance of Map": () => [new Map(), 0],
+    'JSON cannot hold an instance of Map in "users"': () => [{ users: new Map() }, 0],
   };
   for (const [message, apply] of Object.entries(machines)) {
     const host = await soleLeader({ machine: { initial: "", apply: apply as never }, snapshotEvery: 1 });
@@ -313,6 +313,24 @@ Deno.test("startHost: a machine that throws, is async or cannot be saved stops t
     if (!message.includes("Map")) assertEquals(failureOf(await proposal), ["Stopped", true]);
     assertEquals([host.leader, failureOf(await host.propose("b"))], [O.none, ["Stopped", false]]);
   }
+});
+
+Deno.test("startHost: a failing onLeaderChange stops the host, and is reported once", async () => {
+  for (const onLeaderChange of [() => JSON.parse("{"), () => Promise.reject(new Error("not JSON"))]) {
+    const { clock, host } = await alone({ voters: [1], onLeaderChange });
+    await assertRejects(() => clock.waitFor(host.stopped), Error, "JSON");
+  }
+});
+
+Deno.test("startHost: a storage is refused with another id or other first voters", async () => {
+  const storage = memoryHostStorage();
+  const { host } = await alone({ storage });
+  host.receive(VOTE_REQUEST);
+  await host.close();
+  for (const options of [{ id: 2 }, { voters: [1] }]) {
+    await assertRejects(() => alone({ storage, ...options }), Error, 'written with "id 1, voters 1,2,3"');
+  }
+  assertEquals((await alone({ storage, voters: [3, 2, 1] })).host.node.vote, O.some(2));
 });
 
 Deno.test("startHost: close awaits the write in flight, and leaves no timer", async () => {
@@ -352,7 +370,9 @@ Deno.test("startHost: invalid requests change nothing", async () => {
   const changes = [{}, null, { add: [2] }, { remove: [1] }, { remove: ["2"] }, { addVoters: [2], remove: [2] }];
   const requests = [
     ...[undefined, 1n, { at: new Date() }, [NaN], () => {}].map((command) => host.propose(command as never)),
-    ...[{ timeoutMs: NaN }, { timeout: 5 }, { signal: 1 }, 5].map((options) => host.propose("a", options as never)),
+    ...[{ timeoutMs: NaN }, { timeout: 5 }, { signal: 1 }, 5, AbortSignal.abort()].map((options) =>
+      host.propose("a", options as never)
+    ),
     ...changes.map((change) => host.changeMembers(change as never)),
     host.transferLeadership(2),
   ];

@@ -7,6 +7,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
+import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import type { Replica } from "./replica.ts";
 import type { Settings } from "./settings.ts";
@@ -14,6 +15,8 @@ import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+/** The longest wait for the acknowledgement of a snapshot, in election timeouts. */
+const MAX_SNAPSHOT_TIMEOUTS = 32;
 
 export class Driver {
   node: Node;
@@ -30,8 +33,8 @@ export class Driver {
   readonly #send: (message: PeerMessage) => void;
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
-  /** For each peer that was sent a snapshot, the tick at which the snapshot counts as lost. */
-  readonly #snapshotDeadlines = new Map<NodeId, number>();
+  /** For each peer that needs a snapshot, how often one was sent, and the tick at which the last one counts as lost. */
+  readonly #snapshotsSent = new Map<NodeId, { readonly count: number; readonly deadline: number }>();
   #ticks = 0;
 
   constructor(node: Node, replica: Replica, settings: Settings, send: (message: PeerMessage) => void) {
@@ -39,7 +42,7 @@ export class Driver {
     this.replica = replica;
     this.#settings = settings;
     this.#send = send;
-    this.writes = new WriteQueue(settings.storage, node, snapshotIndex(node));
+    this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data); // rule 10
   }
@@ -79,10 +82,12 @@ export class Driver {
     this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
     this.writes.storeCommit();
     this.#ticks++;
-    for (const [peer, deadline] of this.#snapshotDeadlines) {
-      if (this.#ticks < deadline) continue;
-      this.#snapshotDeadlines.delete(peer);
-      this.give({ type: "SnapshotStatus", peer, arrived: false }); // has no effect once the peer has acknowledged it
+    for (const [peer, { deadline }] of this.#snapshotsSent) {
+      if (this.#ticks !== deadline) continue;
+      const before = this.node;
+      this.give({ type: "SnapshotStatus", peer, arrived: false });
+      // The report has no effect once the peer has acknowledged the snapshot.
+      if (this.node === before) this.#snapshotsSent.delete(peer);
     }
   }
 
@@ -142,10 +147,11 @@ export class Driver {
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
     else this.#send(message);
-    if (message.type === "InstallSnapshot") {
-      // Reporting a failure at once would repeat a large snapshot after each heartbeat, while the peer still writes it.
-      this.#snapshotDeadlines.set(message.to, this.#ticks + this.node.options.electionTick);
-    }
+    if (message.type !== "InstallSnapshot") return;
+    // The wait doubles with each copy, so that the copies of a large snapshot do not congest a slow link.
+    const count = this.#snapshotsSent.get(message.to)?.count ?? 0;
+    const wait = this.node.options.electionTick * Math.min(2 ** count, MAX_SNAPSHOT_TIMEOUTS);
+    this.#snapshotsSent.set(message.to, { count: count + 1, deadline: this.#ticks + wait });
   }
 
   #apply(entry: Entry): void {

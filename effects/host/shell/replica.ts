@@ -3,6 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { formatValue } from "../../runtime/options/format_value.ts";
 import type { HostMachine } from "./api.ts";
 
 export interface Replica<State = unknown> {
@@ -93,9 +94,11 @@ function findNonJson(value: unknown): string | null {
   const prototype = Object.getPrototypeOf(value);
   const isPlain = Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
   if (!isPlain) return `an instance of ${value.constructor?.name}`;
-  for (const item of Array.isArray(value) ? value : Object.values(value).filter((field) => field !== undefined)) {
-    const lost = findNonJson(item);
-    if (lost !== null) return lost;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const item = Reflect.get(value, key);
+    const isOptionalField = item === undefined && !Array.isArray(value);
+    const lost = isOptionalField ? null : findNonJson(item);
+    if (lost !== null) return `${lost} in ${formatValue(key)}`;
   }
   return null;
 }

@@ -25,7 +25,8 @@ const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
   Unknown: "This node has received a snapshot in place of the entry. Read the state to learn the outcome.",
   Unconfirmed: "The change is committed, but the new voters have not confirmed it. " +
     "Repeat the request at their leader, and keep the removed nodes running until it succeeds.",
-  Timeout: "The request has timed out. Check that a majority of the voters run, exchange messages and can write.",
+  Timeout: "The request has timed out. Check that this node is a member, that it can reach a majority of the voters, " +
+    "and that its writes and theirs take much less than an election timeout.",
   Aborted: "The request's signal was aborted.",
   Stopped: "The host has stopped. If an error has caused that, `stopped` rejects with it.",
 };
@@ -167,6 +168,7 @@ function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {
 }
 
 function checkOptions(options: HostRequestOptions): void {
+  if (hasMethod("addEventListener")(options)) throw new TypeError("Pass the signal as { signal }.");
   const { signal, timeoutMs = 0 } = definedOptions(options, ["timeoutMs", "signal"]);
   if (typeof timeoutMs !== "number" || !(timeoutMs >= 0)) refuse("timeoutMs", "a non-negative number", timeoutMs);
   if (signal !== undefined && !hasMethod("addEventListener")(signal)) refuse("signal", "an AbortSignal", signal);

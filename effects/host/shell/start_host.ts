@@ -11,7 +11,7 @@ import type { Step } from "../../../core/step.ts";
 import { isObject } from "../../json/struct.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { peerMessageFor } from "../codecs.ts";
-import { type HostStorage, recover } from "../storage/storage.ts";
+import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
 import type { HostLeader, HostMachine, HostOptions, RunningHost } from "./api.ts";
 import { Driver } from "./driver.ts";
 import * as procedures from "./procedures.ts";
@@ -69,6 +69,7 @@ export async function startHost<State = undefined, Command = never, Reply = neve
 }
 
 function recoverNode({ id, raft, voters }: Settings, stored: unknown): Step {
+  checkOwner(ownerOf(id, voters), stored);
   const durable = recover(voters, stored);
   const started = E.isLeft(durable) ? durable : start({ id, options: raft }, durable.right);
   if (E.isRight(started)) return started.right;
@@ -128,7 +129,10 @@ function run(settings: Settings, replica: Replica, [node, outbox]: Step): Runnin
   function setLeader(next: O.Option<HostLeader>): void {
     if (SAME_LEADER.equals(leader, next)) return;
     leader = next;
-    Promise.resolve(settings.onLeaderChange(next)).catch((error) => isRunning ? fail(error) : Promise.reject(error));
+    Promise.resolve(settings.onLeaderChange(next)).catch((error) => {
+      if (!isRunning && errors.length === 0) throw error; // after a normal close, `stopped` may already have resolved
+      fail(error);
+    });
   }
 
   async function send(message: PeerMessage): Promise<void> {

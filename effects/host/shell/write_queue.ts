@@ -10,6 +10,7 @@ const BYTES_PER_WRITE = 1_000;
 
 export class WriteQueue {
   readonly #storage: HostStorage;
+  readonly #owner: string;
   #waiting: Persist[] = [];
   #waitingBytes = 0;
   #inFlight: Promise<unknown> | null = null;
@@ -19,8 +20,9 @@ export class WriteQueue {
   /** The index of the last snapshot that is durable. */
   storedSnapshot: number;
 
-  constructor(storage: HostStorage, { commit, term, vote }: HardState, storedSnapshot: number) {
+  constructor(storage: HostStorage, owner: string, { commit, term, vote }: HardState, storedSnapshot: number) {
     this.#storage = storage;
+    this.#owner = owner;
     this.#hardState = { term, vote, commit };
     this.#storedCommit = commit;
     this.storedSnapshot = storedSnapshot;
@@ -80,7 +82,7 @@ export class WriteQueue {
   async #write(persist: Persist): Promise<void> {
     this.#storedCommit = this.#hardState.commit;
     try {
-      await this.#storage.write(encodeWrite(persist));
+      await this.#storage.write(encodeWrite(persist, this.#owner));
     } catch (cause) {
       throw new Error(`A write to the storage failed: ${cause}`, { cause });
     }

@@ -8,11 +8,12 @@ import { randomName, seededRandom, systemRandom } from "../../runtime/random/ran
 import { foldPersists } from "../fold_persists.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { type Action, basicSequences, drawActions, FIRST_VOTERS, type Operation, operationsOf } from "./sequences.ts";
-import { encodeWrite, type HostStorage, type HostWrite, recover } from "./storage.ts";
+import { encodeWrite, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
 
 const ACTIONS_PER_SEQUENCE = 30;
 const MAX_SHRINK_ATTEMPTS = 60;
 const MAX_QUOTED_CHARS = 160;
+const OWNER = ownerOf(1, FIRST_VOTERS);
 
 interface Failure {
   /** The operations up to the one that failed. */
@@ -97,7 +98,7 @@ async function perform(
       if (problem !== null) break;
       done.push(operation);
       if (operation === "reopen") problem = await reopen();
-      else await call<unknown>("write", () => storage?.write(encodeWrite(operation)));
+      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, OWNER)));
     }
     await close();
     return problem === null ? null : { operations: done, problem };
@@ -161,7 +162,7 @@ function findDifference(writes: readonly Persist[], stored: unknown): string | n
   }
   const actual = asOneWrite(recovered.right);
   const parts: readonly (readonly [name: string, select: (write: HostWrite) => unknown])[] = [
-    ["The hard state", ({ hardState }) => hardState],
+    ["The hard state", ({ hardState }) => describeHardState(hardState)],
     ["The snapshot", ({ snapshot }) => snapshot],
     ["The log", ({ entries }) => describeEntries(entries)],
     ...expected.entries.map(({ index }, i) => [`Entry ${index}`, ({ entries }: HostWrite) => entries[i]] as const),
@@ -176,12 +177,12 @@ function findDifference(writes: readonly Persist[], stored: unknown): string | n
 function asOneWrite({ hardState: stored, log, snapshot }: Durable): HostWrite {
   const hardState = O.isSome(stored) ? stored : O.some({ term: 0, vote: O.none, commit: 0 });
   const entries = log.slice(log.first, log.lastIndex);
-  return encodeWrite({ type: "Persist", hardState, snapshot, entries, sync: true, then: [] });
+  return encodeWrite({ type: "Persist", hardState, snapshot, entries, sync: true, then: [] }, OWNER);
 }
 
 function report({ cause, operations, problem }: Failure): Error {
   const steps = operations.map((one) =>
-    one === "reopen" ? "close, reopen and read" : `write ${describeWrite(encodeWrite(one))}`
+    one === "reopen" ? "close, reopen and read" : `write ${describeWrite(encodeWrite(one, OWNER))}`
   );
   const lines = ["create and read", ...steps].map((step, i) => `  ${i + 1}. ${step}`);
   return new Error(
@@ -196,7 +197,12 @@ function contrast(problem: string, expected: string, got: string): string {
 
 function describeWrite({ entries, hardState, snapshot }: HostWrite): string {
   const snapshots = snapshot === null ? [] : [`a snapshot at index ${snapshot.index} of term ${snapshot.term}`];
-  return [quote(hardState), ...snapshots, describeEntries(entries)].join(", ");
+  return [describeHardState(hardState), ...snapshots, describeEntries(entries)].join(", ");
+}
+
+/** A node does not need the owner, which the storage of a handwritten host cannot keep. */
+function describeHardState(hardState: HostWrite["hardState"] | null): string {
+  return hardState === null ? "no hard state" : quote({ ...hardState, owner: undefined });
 }
 
 /** For example, "entries 1 to 3 of term 1, entry 4 of term 2". */

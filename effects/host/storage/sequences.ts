@@ -134,6 +134,6 @@ function snapshotAt(last: EntryId, variant: number): Snapshot {
 
 function dataOf({ index, term }: EntryId, variant: number): Bytes {
   if (variant === 1) return Uint8Array.of(0, 0xff, 0x0a, 0x80, index, term);
-  const text = variant === LARGE ? "€".repeat(50_000) : TEXTS[variant - 4] ?? `data ${index}/${term}`;
+  const text = variant === LARGE ? "€".repeat(70_000) : TEXTS[variant - 4] ?? `data ${index}/${term}`;
   return new TextEncoder().encode(text);
 }

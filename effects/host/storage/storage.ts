@@ -11,7 +11,13 @@ import { foldPersists } from "../fold_persists.ts";
 /** One atomic write, as plain JSON. Only these three fields need to be stored. `Persist.decode` accepts it too. */
 export interface HostWrite {
   /** Replaces the stored hard state. */
-  readonly hardState: { readonly term: number; readonly vote: NodeId | null; readonly commit: number };
+  readonly hardState: {
+    readonly term: number;
+    readonly vote: NodeId | null;
+    readonly commit: number;
+    /** Names the node and its first voters. If `read` returns it, a start with another id or other voters is refused. */
+    readonly owner: string;
+  };
   /** Unless it is null, this write replaces everything that is stored, including all entries. */
   readonly snapshot: null | {
     readonly index: number;
@@ -57,8 +63,24 @@ export function memoryHostStorage(): HostStorage {
 }
 
 /** The JSON of a `Persist` that has a hard state. Its messages are not part of the stored state. */
-export function encodeWrite(persist: Persist): HostWrite {
-  return Persist.encode({ ...persist, then: [] }) as HostWrite;
+export function encodeWrite(persist: Persist, owner: string): HostWrite {
+  const write = Persist.encode({ ...persist, then: [] }) as HostWrite;
+  return { ...write, hardState: { ...write.hardState, owner } };
+}
+
+/** This text is stored and compared, so it must never change. */
+export function ownerOf(id: NodeId, voters: readonly NodeId[]): string {
+  return `id ${id}, voters ${voters.toSorted((a, b) => a - b).join()}`;
+}
+
+/** Throws if another node has made the last write. Other first voters would form a second cluster with the same terms. */
+export function checkOwner(owner: string, stored: unknown): void {
+  const found = Array.isArray(stored) ? stored.at(-1)?.hardState?.owner ?? owner : owner;
+  if (found === owner) return;
+  throw new Error(
+    `The storage was written with ${JSON.stringify(found)}, but the options have "${owner}". ` +
+      "Pass the same id and first voters at every start, and change the members with changeMembers.",
+  );
 }
 
 /** Folds the result of `read` into the state from which a node starts, or says why that is impossible. */
