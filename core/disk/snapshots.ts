@@ -9,11 +9,26 @@ const SMALL_FILE_SHARE = 0.0625;
 /** A stream that begins on a nearly full volume may continue until this share of the free space is left. */
 const STREAM_SHARE = 0.5;
 
-/** What a durable state machine needs to restore a snapshot whose file is deleted as it is read, per byte of the file. */
+/**
+ * What a durable state machine needs to restore a snapshot whose file is deleted as it is read, per byte of the file. This
+ * is optimistic, so that no snapshot is declined on a guess. A `FailedLoad` corrects it.
+ */
 const RESTORE_FACTOR = 1.1;
 
 /** The same if the file is to stay. The state machine's own format may well be larger than the snapshot. */
 const COPY_FACTOR = 2;
+
+/** The first part of a snapshot may not be typical, so a failed load is extrapolated to this factor at most. */
+const MAX_EXTRAPOLATED_FACTOR = 4;
+
+/** No known state takes this much per byte of its snapshot. */
+const IMPLAUSIBLE_FACTOR = 8;
+
+/** Covers the data that a failed load had not written yet, and keeps a small gain of space from causing a retry. */
+const MARGIN = 1.1;
+
+/** A file that is deleted as it is read returns its space in steps of this size. */
+const READ_STEP_BYTES = 1 << 20;
 
 /** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
 const RECORD_OVERHEAD_BYTES = 48;
@@ -38,18 +53,64 @@ export function declinesSnapshots(disk: Volume | undefined): boolean {
   return usableRoom(disk) <= 0;
 }
 
-/** The bytes that a disk lacks for a peer's snapshot, of which it already has `received` bytes. */
-export function missingRoom(disk: Volume | undefined, size: number, received: number, isDurable: boolean): number {
-  return Math.max(0, size * (isDurable ? RESTORE_FACTOR : 1) - received - usableRoom(disk));
+/** A load of a snapshot that has filled the volume. */
+export interface FailedLoad {
+  /** The size of the snapshot's file. */
+  readonly size: number;
+  /** How much of the file was read, and how much space that part has taken in the state machine. */
+  readonly readBytes: number;
+  readonly writtenBytes: number;
+  /** The free space that has proved too small to receive and load the snapshot. */
+  readonly insufficientBytes: number;
 }
 
-/** A leader's snapshot that does not fit beside this node's state. */
+/** Whether the size of the state can explain a failed load. If not, the state is probably on another volume. */
+export function isUnderestimate({ insufficientBytes, size }: FailedLoad): boolean {
+  return insufficientBytes < IMPLAUSIBLE_FACTOR * size;
+}
+
+function minRestoreFactor(failed: FailedLoad | null): number {
+  return Math.max(RESTORE_FACTOR, failed === null ? 0 : MARGIN * failed.insufficientBytes / failed.size);
+}
+
+/** The bytes that a disk lacks to attempt a peer's snapshot, of which it already has `received` bytes. */
+export function missingRoom(
+  disk: Volume | undefined,
+  size: number,
+  received: number,
+  isDurable: boolean,
+  failed: FailedLoad | null = null,
+): number {
+  return Math.max(0, size * (isDurable ? minRestoreFactor(failed) : 1) - received - usableRoom(disk));
+}
+
+/**
+ * The free space to ask the operator for. Unlike `missingRoom`, it aims at what is enough. Until a load has failed, the
+ * size of the old durable state is the best guide to that of the new one.
+ */
+export function neededFreeBytes(
+  disk: Volume | undefined,
+  size: number,
+  durableBytes: number,
+  failed: FailedLoad | null,
+): number {
+  const expected = failed === null
+    ? Math.min(durableBytes / size, COPY_FACTOR)
+    : Math.min(failed.writtenBytes / Math.max(1, failed.readBytes), MAX_EXTRAPOLATED_FACTOR);
+  const loadBytes = size * MARGIN * expected + Math.min(size, READ_STEP_BYTES);
+  return Math.max(size * minRestoreFactor(failed), loadBytes) + (disk?.reserveBytes ?? 0);
+}
+
+/** A peer's snapshot that does not fit beside this node's state. */
 export interface DeclinedSnapshot {
-  readonly from: NodeId;
+  /** The peer that is offering it right now, if any. */
+  readonly from: NodeId | null;
   readonly index: number;
   readonly missingBytes: number;
-  /** The end of this node's log. */
+  /** The last index that this node could reach from its state. */
   readonly lastIndex: number;
+  /** Whether the log no longer continues from the state. */
+  readonly isOutdated?: boolean;
 }
 
 /**
@@ -60,9 +121,14 @@ export function discardsState(snapshot: DeclinedSnapshot, seen: DiskObservation)
   const { from, index, lastIndex, missingBytes } = snapshot;
   // The offer proves the sender's copy. Its report is usually missing, because each new connection discards it.
   const sender = { space: undefined, silentMs: 0, isStalled: false, isEligible: true, applied: index };
-  const reports = new Map(seen.reports).set(from, sender);
+  const reports = from === null ? seen.reports : new Map(seen.reports).set(from, sender);
+  // A node that starts with an outdated state does not know the cluster version, and needs a snapshot under any version.
+  const mayExcuse = seen.mayExcuse || snapshot.isOutdated === true;
   return missingBytes <= seen.stateBytes && lastIndex < index &&
-    hasMajority({ ...seen, reports }, (_, { applied, isEligible }) => isEligible && applied > lastIndex);
+    hasMajority(
+      { ...seen, mayExcuse, reports },
+      (id, { applied, isEligible }) => id !== seen.self && isEligible && applied > lastIndex,
+    );
 }
 
 /**

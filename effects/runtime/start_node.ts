@@ -58,9 +58,10 @@ import {
   reducerOptions,
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
-import { restoreMachine, SystemState } from "./node/state/system_state.ts";
+import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
-import { openToRestore } from "./node/contract/disk_reserve.ts";
+import { loadSnapshot } from "./node/replica/load_snapshot.ts";
+import { isStateOutdated } from "./storage/outdated_state.ts";
 import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
 
 /**
@@ -411,26 +412,25 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
 ): Promise<Either<string, number>> {
   const { log, snapshot } = storage.found;
   const { durability } = machine;
+  if (isStateOutdated(durability?.index ?? 0, storage.found)) return E.right(0); // The node starts it suspended.
   if (durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index) {
     system.restore(durability.records);
     return E.right(durability.index);
   }
-  const file = O.isSome(snapshot) ? openToRestore(storage, snapshot.value, durability !== undefined) : O.none;
-  if (O.isNone(file)) {
-    if (log.snapshot.index === 0) return E.right(0);
-    return E.left(
-      `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
-        `Start the node with its original store. If that is lost, ${REPLACE_NODE_ADVICE}`,
-    );
+  if (O.isSome(snapshot)) {
+    try {
+      const result = await loadSnapshot({ machine, storage, system }, snapshot.value);
+      if (result.type === "Loaded") return E.right(snapshot.value.index);
+      if (result.type === "NoRoom") return E.left(`${reasonOf(result.error).replace(/\.$/, "")}. ${result.message}`);
+    } catch (error) {
+      return E.left(reasonOf(error));
+    }
   }
-  try {
-    await restoreMachine(file.value, machine, system);
-    return E.right(file.value.snapshot.index);
-  } catch (error) {
-    return E.left(reasonOf(error));
-  } finally {
-    file.value.close();
-  }
+  if (log.snapshot.index === 0) return E.right(0);
+  return E.left(
+    `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
+      `Start the node with its original store. If that is lost, ${REPLACE_NODE_ADVICE}`,
+  );
 }
 
 /** Describes the copies of the data from which a corrupt log or snapshot can be rebuilt. */

@@ -22,6 +22,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Durability } from "../../runtime/node/contract/state_machine.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
+import { isStateOutdated } from "../../runtime/storage/outdated_state.ts";
 import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
@@ -103,6 +104,14 @@ function forceNewClusterIn(
   const { found } = storage;
   return pipe(
     readDurableState(options),
+    TE.filterOrElseW(
+      (durable) => !isStateOutdated(O.toNullable(durable)?.index ?? 0, found),
+      () =>
+        new BadInput(
+          `Cannot recover ${options.data}: the node stopped while it was loading a snapshot, so its log does not ` +
+            "continue from its database. Recover another node, or restore a backup.",
+        ),
+    ),
     TE.flatMapEither((durable) => planRecovery(storage, knownConfiguration(found, durable))),
     TE.tap((plan) => TE.fromEither(confirm(plan.id, describePlan(plan), options, { ask, output }))),
     TE.tap((plan) =>

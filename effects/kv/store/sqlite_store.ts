@@ -22,6 +22,7 @@ import {
   type SystemRecord,
 } from "../../runtime/node/contract/state_machine.ts";
 import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
+import { NO_SPACE } from "../../runtime/input/no_space.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
 import { ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
@@ -225,14 +226,16 @@ class OpenSqliteStore implements SqliteStore {
       this.#reader.close();
     }
     this.#failIfInBatch();
-    await this.#queue.now(async () => {
+    const isLoaded = await this.#queue.now(async () => {
       try {
-        for await (const chunk of chunks) await this.#worker.call({ type: "Load", chunk });
+        for await (const chunk of chunks) if (!await this.#worker.call({ type: "Load", chunk })) return false;
       } catch (error) {
         await this.#worker.call({ type: "AbandonLoad" });
         throw error;
       }
-      const { path, status } = await this.#worker.call({ type: "EndLoad", at });
+      const opened = await this.#worker.call({ type: "EndLoad", at });
+      if (opened === null) return false;
+      const { path, status } = opened;
       this.#reader.close();
       this.#reader = new ReadingConnection(path, this.#cacheBytes);
       this.#memtables.clear();
@@ -240,7 +243,11 @@ class OpenSqliteStore implements SqliteStore {
       this.#limitFlushes();
       // Not awaited: the caller must learn of the new state before a read sees it. The next call reports a failure.
       this.#worker.call({ type: "RemoveReplaced" }).catch(() => {});
+      return true;
     });
+    if (isLoaded) return;
+    // Inside the queue, this error would fail the store, which could then load no other snapshot.
+    throw Object.assign(new StoreFailure(`Cannot write to the database: ${NO_SPACE.volume}.`), { code: "ENOSPC" });
   }
 
   /** Replaces the database with an empty one, which the next start does not mistake for a new store. */
@@ -249,6 +256,7 @@ class OpenSqliteStore implements SqliteStore {
     empty.end();
     await this.#worker.call({ type: "MarkDiscarded" });
     await this.restore(empty.ready, { index: 0, records: [] });
+    await this.#worker.call({ type: "RemoveReplaced" }); // The caller measures the free space next.
   }
 
   async close(): Promise<void> {
@@ -492,7 +500,10 @@ class SnapshotChunks implements AsyncIterableIterator<Bytes> {
   }
 }
 
-/** Whether enough of the file is unused to justify moving pages. On a nearly full volume, little is enough. */
+/**
+ * Whether enough of the file is unused to justify moving pages: a quarter of it (at least 4 MiB), or 1/32 of the volume's
+ * free space (at least 64 KiB).
+ */
 function needsVacuum({ fileBytes, freeBytes, scratchBytes }: DatabaseStatus): boolean {
   return freeBytes >= Math.min(Math.max(MIN_FREE_BYTES, fileBytes / 4), scratchBytes / 4);
 }

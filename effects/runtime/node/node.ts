@@ -25,6 +25,7 @@ import { step } from "../../../core/step.ts";
 import { instantOf } from "../clock/clock.ts";
 import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
+import { isStateOutdated } from "../storage/outdated_state.ts";
 import type { Identity, OpenStorage } from "../storage/storage.ts";
 import type { OpenTransport } from "../transport/transport.ts";
 import { ChangeRequests } from "./admin/change_requests.ts";
@@ -197,6 +198,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, machine, meters, skip, slowMs: tickMs, observer: this },
       applied,
     );
+    const stored = machine.durability?.index ?? 0;
+    if (isStateOutdated(stored, storage.found)) {
+      applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
+    }
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
     const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands });
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
@@ -564,6 +569,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.snapshots.tick();
         this.compaction.tick();
       }
+      this.snapshots.room.tick();
       this.integrity.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.

@@ -20,6 +20,7 @@ import { LogWriter } from "./log/log_writer.ts";
 import { type RecoveredLog, recoverLog, repairFolder, SyncMarkWriter } from "./log/recover_log.ts";
 import { segmentName } from "./log/segment.ts";
 import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./log/segments.ts";
+import { isStateOutdated } from "./outdated_state.ts";
 import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
 import { finishSetAside, resumeSetAside } from "./set_aside.ts";
 import {
@@ -171,9 +172,11 @@ function openExisting(
 function checkReturnedState(
   folder: Folder,
   { repair }: StorageSettings,
-  { log, replay: { lost } }: RecoveredLog,
+  { log, replay }: RecoveredLog,
 ): Either<StorageError, unknown> {
+  const { lost } = replay;
   if (repair === undefined || lost === null || repair.applied <= log.last.index) return E.right(null);
+  if (isStateOutdated(repair.applied, { log, lost, former: loadFormerLog(folder, replay) })) return E.right(null);
   const message = `The state machine has applied entry ${repair.applied}, which the log has lost.`;
   return E.left({ type: "Damaged", path: folder.show(""), offset: 0, message });
 }

@@ -45,6 +45,7 @@ export async function rebuildFolder(
   const { earlier, sequences } = listSegments(folder);
   const corrupt = [...earlier, ...sequences.map(segmentName)];
   const terms = termsToRestore(salvaged.metadata, readFormerTerms(folder));
+  const intact: string[] = [];
   let snapshot = ORIGIN;
   for (const name of folder.list()) {
     const parsed = snapshotName(name);
@@ -54,13 +55,17 @@ export async function rebuildFolder(
     if (isStraySnapshot(folder, name, at, termIn(terms, at.index) === at.term)) continue;
     const found = await verifySnapshot(folder, name, pause);
     if (E.isLeft(found) && found.left.type !== "Damaged") return E.left(`${name} has a newer format`);
-    if (E.isLeft(found)) corrupt.push(name);
-    else if (at.index > snapshot.index) snapshot = at;
+    (E.isLeft(found) ? corrupt : intact).push(name);
+    if (E.isRight(found) && at.index > snapshot.index) snapshot = at;
   }
   const hasPeers = repair.hasPeers({ identity: owner, peers });
   const entries = intactEntries(folder, owner, terms);
-  const plan = planRebuild(salvaged, terms, { snapshot, applied: repair.applied, entries, hasPeers });
+  const isOutdated = repair.applied > snapshot.index && precedesLog(repair.applied, salvaged, terms);
+  const base = isOutdated ? { snapshot: ORIGIN, applied: 0 } : { snapshot, applied: repair.applied };
+  const plan = planRebuild(salvaged, terms, { ...base, entries, hasPeers });
   if (E.isLeft(plan)) return plan;
+  // These snapshots are even older than the state, and would be ahead of the new log.
+  if (isOutdated) intact.forEach((name) => folder.remove(name));
 
   // Recovery ignores segments before a gap in the numbering, so this one rename switches to the new log atomically.
   let sequence = Math.max(0, ...sequences) + 2;
@@ -261,7 +266,20 @@ interface LogTerms {
 }
 
 function termIn({ starts, last }: LogTerms, index: number): number | undefined {
-  return index > last.index ? undefined : starts.findLast((start) => start.index <= index)?.term;
+  const term = index > last.index ? undefined : starts.findLast((start) => start.index <= index)?.term;
+  // An empty log starts at the origin, whose term says nothing about the entries that were lost after it.
+  return term === 0 && index > 0 ? undefined : term;
+}
+
+/** The term of the entry at which a durable state ends, if it is known. */
+function termOfApplied(index: number, { commit, prefix }: SalvagedLog, terms: LogTerms): number | undefined {
+  return index <= commit && prefix.knows(index) ? prefix.termAt(index) : termIn(terms, index);
+}
+
+/** Whether a durable state is too old for any log to continue from it. See `outdated_state.ts`. */
+function precedesLog(applied: number, salvaged: SalvagedLog, terms: LogTerms): boolean {
+  const { lost, position: { compacted } } = salvaged.metadata;
+  return applied < Math.max(compacted.index, lost?.index ?? 0) && termOfApplied(applied, salvaged, terms) === undefined;
 }
 
 /** The terms to restore. If the log is corrupt again before an `earlier` repair has ended, they include that one's. */
@@ -295,15 +313,15 @@ interface OtherCopies {
 
 /** Returns the new log, or the reason why no safe one exists. */
 function planRebuild(
-  { prefix, commit, metadata }: SalvagedLog,
+  salvaged: SalvagedLog,
   terms: LogTerms,
   { snapshot, applied, entries, hasPeers }: OtherCopies,
 ): E.Either<string, RebuildPlan> {
+  const { prefix, commit, metadata } = salvaged;
   const { last } = metadata.position;
   const index = Math.max(applied, snapshot.index);
   if (index > terms.last.index) return E.left("the state is ahead of the log, so the log may be an old copy");
-  const isCommitted = index <= commit && prefix.knows(index);
-  const term = index === snapshot.index ? snapshot.term : isCommitted ? prefix.termAt(index) : termIn(terms, index);
+  const term = index === snapshot.index ? snapshot.term : termOfApplied(index, salvaged, terms);
   if (term === undefined) return E.left(`the term of entry ${index} is unknown`);
 
   const keepsPrefix = prefix.matches(index, term);

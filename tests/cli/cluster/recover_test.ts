@@ -3,10 +3,12 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { type Entry, entryAt, proposal } from "../../../core/entry.ts";
 import { recover, type RecoverParts } from "../../../effects/cli/cluster/recover.ts";
 import { recoverCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
+import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { replicate } from "../../../effects/runtime/replicate/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
@@ -15,7 +17,7 @@ import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
 import { CapturedOutput } from "../captured_output.ts";
 import { bytes } from "../../support/bytes.ts";
-import { right } from "../../support/either.ts";
+import { right, some } from "../../support/either.ts";
 import { inWorld, leaderOf, read, values, type World, write } from "./world.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
@@ -333,3 +335,26 @@ releaseTest("recover revives a replicate cluster from one directory, and the oth
   assertEquals(await (await start(2)).dispatch(1), 8);
   assertEquals(await Promise.all([1, 3].map(async (id) => (await start(id)).read())), [8, 8]);
 });
+
+landingTest(
+  "recover refuses a node that has lost the snapshot between its database and its log",
+  inWorld(async (world) => {
+    await fill(raftIn(world), 3, 3);
+    const store = right(await sqliteStore({ folder: world.path("2/kv") }));
+    await store.commit(3, []);
+    await store.close();
+    const snapshot = { index: 10, term: 5, configuration: { ...NO_MEMBERS, voters: [1, 2, 3] }, data: bytes("") };
+    const opened = right(await raftIn(world).open());
+    await opened.createSnapshot(snapshot).finish();
+    const hardState = O.some({ term: 5, vote: O.none, commit: 10 });
+    opened.write([{ type: "Persist", hardState, entries: [], snapshot: O.some(snapshot), sync: true, then: [] }]);
+    await opened.sync();
+    some(opened.takeSnapshot!(snapshot)).close();
+    await opened.close();
+    await right(await raftIn(world).open({ applied: 3, isStateLost: false, hasPeers: () => true })).close();
+
+    const [code, , [error]] = await run(world);
+    assertEquals([code, await stateIn(raftIn(world))], [2, [6, 0, 0]]);
+    assertStringIncludes(error, "its log does not continue from its database");
+  }),
+);

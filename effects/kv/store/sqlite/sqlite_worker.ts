@@ -79,9 +79,9 @@ class DatabaseWorker {
       case "Unpin":
         return this.#unpin(request.snapshot);
       case "Load":
-        return this.#activeLoader().load(request.chunk);
+        return this.#loadUnlessFull((loader) => loader.load(request.chunk));
       case "EndLoad":
-        return this.#endLoad(request.at);
+        return this.#loadUnlessFull((loader) => loader.commit(request.at)) ? this.#endLoad(request.at.isRepair) : null;
       case "AbandonLoad":
         return this.#abandonLoad();
       case "MarkDiscarded":
@@ -155,7 +155,8 @@ class DatabaseWorker {
     } finally {
       source.close();
     }
-    return this.#endLoad({ index: status.applied, records });
+    this.#activeLoader().commit({ index: status.applied, records });
+    return this.#endLoad();
   }
 
   #pin(): PinnedSnapshot | SpooledSnapshot {
@@ -188,12 +189,24 @@ class DatabaseWorker {
     return this.#loader ??= new SnapshotLoader(this.#ownFiles);
   }
 
-  #endLoad(at: Restored): Opened {
-    this.#activeLoader().complete(at);
+  /** Returns false after abandoning a load that has filled the volume. */
+  #loadUnlessFull(step: (loader: SnapshotLoader) => void): boolean {
+    try {
+      step(this.#activeLoader());
+      return true;
+    } catch (error) {
+      if (spaceLimitOf(error, { directory: this.#folder }) !== "volume") throw error;
+      this.#abandonLoad();
+      return false;
+    }
+  }
+
+  #endLoad(isRepair = false): Opened {
+    this.#activeLoader().complete();
     this.#loader = null;
     this.#closeDatabase();
     try {
-      if (at.isRepair) this.#ownFiles.quarantine();
+      if (isRepair) this.#ownFiles.quarantine();
     } catch {
       // Windows cannot rename a file that a snapshot is still reading. The repair itself is complete.
     }
@@ -370,10 +383,14 @@ class SnapshotLoader {
     free(chunk);
   }
 
-  /** Makes the new database the current one. Throws if the snapshot is truncated. */
-  complete({ index, records }: Restored): void {
+  /** Throws if the snapshot is truncated. */
+  commit({ index, records }: Restored): void {
     this.#decoder.end();
     this.#tables.commit(index, records);
+  }
+
+  /** Makes the committed database the current one. */
+  complete(): void {
     this.#database.close();
     this.#files.completeNext(this.isDiscarded);
   }

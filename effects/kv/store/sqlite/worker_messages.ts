@@ -65,7 +65,10 @@ interface Results {
   Vacuum: boolean;
   /** Null after the last chunk. */
   NextChunk: Uint8Array<ArrayBuffer> | null;
-  EndLoad: Opened;
+  /** False if the volume is full. The load is then abandoned, and the current database stays usable. */
+  Load: boolean;
+  /** Null in the same case. */
+  EndLoad: Opened | null;
 }
 
 /** The result of a successful request of type `T`. */

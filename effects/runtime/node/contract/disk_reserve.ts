@@ -1,11 +1,7 @@
 // What state machines and storages contribute to the disk rules of `core/disk/`.
-import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import { withReserve } from "../../../../core/disk/reserve.ts";
-import { copyFits } from "../../../../core/disk/snapshots.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
-import type { EntryId } from "../../../../core/entry.ts";
-import type { OpenStorage, SnapshotFile } from "../../storage/storage.ts";
+import type { OpenStorage } from "../../storage/storage.ts";
 import type { DiskStatus } from "./raft_node.ts";
 import type { Durability } from "./state_machine.ts";
 
@@ -26,7 +22,8 @@ export function diskUseIn<Command>(machine: WithDiskUse<Command>, command: Comma
 
 /**
  * The key of a method of `Durability` that deletes the state to make room for a snapshot. Until a snapshot has been
- * restored, the state machine must open with `wasCorrupt`.
+ * restored, the state machine must open with `wasCorrupt`. It must also stay usable after `restore` has run out of
+ * space.
  */
 export const DISCARD_STATE: unique symbol = Symbol("discardState");
 
@@ -54,13 +51,4 @@ export interface WithTightestDisk {
 export function diskOf(storage: Pick<OpenStorage, "space">, stateBytes: number): DiskStatus | undefined {
   const space = storage.space?.() ?? null;
   return space === null ? undefined : withReserve(space, stateBytes);
-}
-
-/** Opens a snapshot to restore it. If a durable state machine's copy would not fit beside it, reading deletes it. */
-export function openToRestore(storage: OpenStorage, at: EntryId, isDurable: boolean): Option<SnapshotFile> {
-  const file = storage.openSnapshot(at);
-  if (O.isNone(file) || !isDurable || storage.takeSnapshot === undefined) return file;
-  if (copyFits(diskOf(storage, file.value.size), file.value.size)) return file;
-  file.value.close();
-  return storage.takeSnapshot(at);
 }

@@ -1,9 +1,9 @@
 // Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
+import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
 import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Cancel, type Clock, TimeSlice } from "../../clock/clock.ts";
@@ -16,8 +16,9 @@ import type { Engine } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
 import { StateCorruption, type StateMachine } from "../contract/state_machine.ts";
-import { restoreMachine, type SystemState } from "../state/system_state.ts";
-import { openToRestore } from "../contract/disk_reserve.ts";
+import type { SystemState } from "../state/system_state.ts";
+import { discardOf } from "../contract/disk_reserve.ts";
+import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
@@ -74,8 +75,10 @@ export class Applier<Command, Reply, Query, Answer> {
   dequeued: number;
   /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
   corruption: string | null = null;
-  /** The index of the snapshot for which the state was deleted, or 0. */
-  discardedFor = 0;
+  /** If the state is suspended because it is outdated or deleted, a committed index that it lacks. Otherwise 0. */
+  awaitedIndex = 0;
+  /** The last load of a snapshot, if it has filled the volume. */
+  failedLoad: FailedLoad | null = null;
   /** The size of the queued entries. */
   backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
@@ -134,10 +137,10 @@ export class Applier<Command, Reply, Query, Answer> {
     return true;
   }
 
-  /** Call before the state is deleted to make room for the snapshot at `index`. */
-  suspendUntilSnapshot(index: number): void {
-    this.discardedFor = index;
-    this.suspendIfCorrupt(new StateCorruption("The outdated state was deleted to make room for a snapshot."));
+  /** Suspends a state that is not corrupt, but can reach the committed `index` only through a snapshot. */
+  suspendUntilSnapshot(index: number, reason: string): void {
+    this.awaitedIndex = index;
+    this.suspendIfCorrupt(new StateCorruption(reason));
   }
 
   /**
@@ -347,19 +350,20 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   async #restoreFrom(snapshot: Snapshot): Promise<void> {
-    const { engine, machine, observer, storage, system } = this.#parts;
+    const { engine, observer } = this.#parts;
     const wasSuspended = this.corruption !== null;
-    const isRepair = wasSuspended && this.discardedFor === 0;
-    const file = openToRestore(storage, snapshot, machine.durability !== undefined);
-    if (O.isNone(file)) throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
+    const isRepair = wasSuspended && this.awaitedIndex === 0;
     try {
-      await restoreMachine(file.value, machine, system, isRepair);
+      const result = await loadSnapshot(this.#parts, snapshot, { isRepair, hasFailedBefore: this.failedLoad !== null });
+      if (result.type === "NoRoom") return this.#abandonLoad(snapshot, result, isRepair);
+      if (result.type === "Missing") {
+        throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
+      }
     } finally {
-      file.value.close();
       if (this.#snapshot === snapshot) this.#snapshot = null;
     }
-    this.corruption = null;
-    this.discardedFor = 0;
+    this.corruption = this.failedLoad = null;
+    this.awaitedIndex = 0;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
     // The snapshot may end at the batch that failed, which was never reported as applied.
@@ -367,6 +371,18 @@ export class Applier<Command, Reply, Query, Answer> {
     engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
     observer.restored(snapshot, isRepair);
     observer.appliedUpTo(snapshot.index, 0);
+  }
+
+  /** Leaves the state suspended until `snapshot_room.ts` has found room for another snapshot. */
+  #abandonLoad(snapshot: Snapshot, { error, load, message }: NoRoom, isRepair: boolean): void {
+    const { logger, machine, storage } = this.#parts;
+    // A user's state machine may rely on never being called again after it has thrown.
+    const isUsable = discardOf(machine.durability) !== undefined;
+    logger.log(isUsable ? "warn" : "error", message, { index: snapshot.index, bytes: load.size });
+    if (!isUsable) throw error;
+    deleteSnapshot(storage, snapshot); // The next snapshot needs the file's space.
+    this.failedLoad = load;
+    if (!isRepair) this.suspendUntilSnapshot(snapshot.index, "The disk had no room to load a snapshot.");
   }
 
   /** Publishes the state at `index` to queries. */

@@ -58,6 +58,8 @@ export class DiskWatch {
   own: DiskStatus | undefined;
   /** The size of the latest snapshot. */
   snapshotBytes = 0;
+  /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
+  waitsForSnapshotRoom = false;
   readonly #parts: DiskWatchParts;
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
@@ -169,7 +171,7 @@ export class DiskWatch {
   /** Whether to ignore entries for now, for lack of room. */
   postpones(append: Append): boolean {
     if (append.entries.length === 0) return false;
-    return this.#hasPostponed = this.#lacksRoomFor(append);
+    return this.#hasPostponed = this.waitsForSnapshotRoom || this.#lacksRoomFor(append);
   }
 
   #lacksRoomFor({ commit, entries }: Append): boolean {

@@ -19,7 +19,7 @@ export const INTEGRITY_PROBLEM = "IntegrityProblem";
 /** A replica that diverges again this soon has a non-deterministic state machine, which a repair cannot fix. */
 const REPAIR_COOLDOWN_MS = 60 * 60_000;
 
-type IntegrityParts = ReplicaCheckParts & StateRepairParts & { readonly applier: { readonly discardedFor: number } };
+type IntegrityParts = ReplicaCheckParts & StateRepairParts & { readonly applier: { readonly awaitedIndex: number } };
 
 export class Integrity {
   readonly check: ReplicaCheck;
@@ -80,9 +80,11 @@ export class Integrity {
     this.check.tick();
     const { divergence } = this.check;
     if (divergence !== null) this.#diverged(divergence);
-    // The leader's snapshot replaces a deleted state. Only if a new leader sends the entries instead is a repair needed.
-    const awaitsLeader = applier.discardedFor > 0 &&
-      (node.commit < applier.discardedFor || node.log.snapshot.index > applier.index);
+    // The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead,
+    // because it is new or because it believes that the snapshot was loaded.
+    const reached = applier.isRestoring ? applier.index : applier.dequeued;
+    const awaitsLeader = applier.awaitedIndex > 0 &&
+      (node.commit < applier.awaitedIndex || node.log.snapshot.index > reached);
     if (applier.corruption !== null && !awaitsLeader) {
       this.#alert(
         "stateCorrupt",

@@ -5,7 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isAmple } from "../../../../core/disk/reserve.ts";
-import { fileFits, missingRoom, streamFillsDisk } from "../../../../core/disk/snapshots.ts";
+import { fileFits, streamFillsDisk } from "../../../../core/disk/snapshots.ts";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { listsMember } from "../../../../core/install_snapshot.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
@@ -21,6 +21,7 @@ import {
 import type { Applier } from "./apply.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
+import { deleteSnapshot } from "./load_snapshot.ts";
 import { LogHolds } from "./log_holds.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
@@ -31,8 +32,8 @@ import { isUnlinked } from "../../disk/unlinked.ts";
 import type { LogFields } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
-import { discardOf } from "../contract/disk_reserve.ts";
-import { type DiskWatch, formatMib } from "./disk_space.ts";
+import type { DiskWatch } from "./disk_space.ts";
+import { SnapshotRoom } from "./snapshot_room.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
@@ -90,13 +91,17 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #isPreparing = false;
   #streamAt = 0;
   #isKeeping = false;
-  #isDiscarding = false;
+  readonly room: SnapshotRoom;
   readonly holds = new LogHolds();
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
   /** `made` is the snapshot recovered at startup. */
   constructor(parts: SnapshotParts<Command, Reply, Query, Answer>, made: Option<Snapshot>) {
     this.#parts = parts;
+    this.room = new SnapshotRoom({
+      ...parts,
+      runAtRest: (work) => this.#atRest(work).catch((error) => this.failed(error)),
+    });
     this.#latest = made;
     if (O.isSome(made)) parts.disk.snapshotBytes = this.#storedBytes(made.value);
     this.#hasFile = parts.disk.snapshotBytes > 0;
@@ -164,6 +169,11 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       }
     }
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
+    if (applier.failedLoad !== null && latest.index < node.log.snapshot.index) {
+      // `dropSnapshots` would keep the file, because the state has not reached the snapshot that supersedes it.
+      this.#latest = O.none;
+      return deleteSnapshot(storage, latest);
+    }
     // The file is a second copy of the state, but it can be restored only while the log continues from it.
     const isWanted = latest.index >= node.log.snapshot.index && isAmple(disk.own);
     if (isWanted && this.#hasFile || applier.corruption !== null) return;
@@ -193,7 +203,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     size: number,
     { isRepair, beforeFinish }: { readonly isRepair: boolean; readonly beforeFinish: () => Promise<void> },
   ): Either<string, SnapshotReceiver> {
-    const { disk, engine, identity, journal, machine, storage } = this.#parts;
+    const { engine, storage } = this.#parts;
     const failed = (error: unknown): never => {
       if (!isDiskFull(error)) engine.stop(stopReason(error, "Failed"));
       throw error;
@@ -207,16 +217,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     };
     const receiver = guarded(() => storage.receiveSnapshot(from, at, size, isRepair));
     guarded(() => this.#removeOthers()); // Abandoned transfers may be in the way.
-    const missingBytes = missingRoom(disk.measure(), size, receiver.offset, machine.durability !== undefined);
-    if (missingBytes > 0 || this.#isDiscarding) {
+    const declined = this.room.whyDeclined(from, { index: at.index, size, received: receiver.offset });
+    if (declined !== null) {
       receiver.pause();
-      if (this.#makeRoom(from, at.index, missingBytes)) {
-        return E.left(`Node ${identity.id} is making room for the snapshot.`);
-      }
-      const what =
-        "its disk has no room for the snapshot that it needs. Enlarge its volume, or replace it with an empty node";
-      journal.recordOngoing({ type: "Alert", peer: identity.id, what });
-      return E.left(`Node ${identity.id} has no room for a snapshot of ${formatMib(size)}.`);
+      return E.left(declined);
     }
     return E.right({
       offset: receiver.offset,
@@ -227,22 +231,6 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       },
       pause: () => receiver.pause(),
     });
-  }
-
-  /** Starts to delete the outdated state if that is safe and lets the next offer fit. Returns whether it is doing so. */
-  #makeRoom(from: NodeId, index: number, missingBytes: number): boolean {
-    const { applier, disk, engine: { node: { log: { lastIndex } } }, logger, machine } = this.#parts;
-    const discard = discardOf(machine.durability);
-    // A corrupt state is kept for the operator.
-    if (discard === undefined || applier.corruption !== null || applier.isRestoring) return this.#isDiscarding;
-    if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex })) return false;
-    logger.log("warn", "Deleting this node's outdated state, because the leader's snapshot does not fit beside it", {
-      applied: applier.index,
-      index,
-    });
-    applier.suspendUntilSnapshot(index);
-    this.#atRest(discard).catch((error) => this.failed(error)).finally(() => this.#isDiscarding = false);
-    return this.#isDiscarding = true;
   }
 
   send(message: InstallSnapshot): void {
@@ -318,6 +306,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Call when a leader's snapshot has replaced the log. */
   restored(snapshot: Snapshot): void {
+    this.room.restored();
     this.#latest = O.some(snapshot);
     this.#parts.disk.snapshotBytes = this.#storedBytes(snapshot);
     this.#hasFile = this.#parts.disk.snapshotBytes > 0;

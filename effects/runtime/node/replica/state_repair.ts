@@ -21,7 +21,7 @@ export interface StateRepairParts extends PeerParts {
   >;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,
-    "failed" | "fileWith" | "isMaking" | "keepState"
+    "failed" | "fileWith" | "isMaking" | "keepState" | "room"
   >;
 }
 
@@ -56,6 +56,7 @@ export class StateRepair {
     const donors = this.#donors ?? peers;
     // A snapshot of the bad state that is still being written could overwrite the donor's.
     if (applier.isRestoring || snapshots.isMaking) return;
+    if (snapshots.room.isLacking) this.#progressAt = null; // The peers are not at fault.
     this.#progressAt ??= clock.now();
     const isAlone = engine.node.configuration.members.every((id) => id === engine.node.id);
     if (isAlone || clock.now() - this.#progressAt > GIVE_UP_MS) {
@@ -69,7 +70,7 @@ export class StateRepair {
         message: `${applier.corruption} ${advice} No file was deleted.`,
       });
     }
-    if (clock.now() < this.#askAt || donors.length === 0) return;
+    if (clock.now() < this.#askAt || snapshots.room.isWaiting || donors.length === 0) return;
     if (this.#isUnsaved) return void this.#save();
     void this.#ask(donors[Math.floor(this.#attempts / ATTEMPTS_PER_DONOR) % donors.length]);
   }

@@ -179,7 +179,7 @@ export function snapshotContents(
 
 /** Replaces the state of `machine` and `system` with the snapshot in `file`. */
 export async function restoreMachine<Command, Reply, Query, Answer>(
-  file: SnapshotFile,
+  file: Pick<SnapshotFile, "snapshot" | "chunks">,
   machine: StateMachine<Command, Reply, Query, Answer>,
   system: SystemState,
   isRepair = false,

@@ -1,0 +1,87 @@
+// Loads a stored snapshot into the state machine, and measures how far a load has come if it fills the volume.
+import * as O from "fp-ts/lib/Option.js";
+import { copyFits, type FailedLoad, isUnderestimate, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
+import type { Bytes, EntryId } from "../../../../core/entry.ts";
+import { spaceLimitOf } from "../../input/no_space.ts";
+import { isDiskFull } from "../../storage/health.ts";
+import type { OpenStorage } from "../../storage/storage.ts";
+import { diskOf } from "../contract/disk_reserve.ts";
+import type { StateMachine } from "../contract/state_machine.ts";
+import { restoreMachine, type SystemState } from "../state/system_state.ts";
+
+interface LoadParts<Command, Reply, Query, Answer> {
+  readonly machine: StateMachine<Command, Reply, Query, Answer>;
+  readonly storage: OpenStorage;
+  readonly system: SystemState;
+}
+
+export interface NoRoom {
+  readonly type: "NoRoom";
+  /** What the state machine has thrown. */
+  readonly error: unknown;
+  readonly load: FailedLoad;
+  /** Tells the operator how much space is needed. */
+  readonly message: string;
+}
+
+type LoadResult = { readonly type: "Loaded" | "Missing" } | NoRoom;
+
+/**
+ * If a durable state machine's copy may not fit beside the file, or `hasFailedBefore`, the file is deleted as it is read.
+ * Rejects with the state machine's error, unless its cause is that a volume of known size is full.
+ */
+export async function loadSnapshot<Command, Reply, Query, Answer>(
+  { machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
+  at: EntryId,
+  { hasFailedBefore = false, isRepair = false } = {},
+): Promise<LoadResult> {
+  const stored = O.toNullable(storage.openSnapshot(at));
+  if (stored === null) return { type: "Missing" };
+  const { size, snapshot } = stored;
+  const disk = machine.durability === undefined ? undefined : diskOf(storage, size);
+  const keepsFile = storage.takeSnapshot === undefined || (!hasFailedBefore && copyFits(disk, size));
+  if (!keepsFile) stored.close();
+  const file = keepsFile ? stored : O.toNullable(storage.takeSnapshot?.(at) ?? O.none);
+  if (file === null) return { type: "Missing" };
+
+  let readBytes = 0;
+  async function* counted(chunks: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
+    for await (const chunk of chunks) {
+      readBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  try {
+    await restoreMachine({ snapshot, chunks: () => counted(file.chunks()) }, machine, system, isRepair);
+    return { type: "Loaded" };
+  } catch (error) {
+    if (disk === undefined || !(isDiskFull(error) || spaceLimitOf(error) === "volume")) throw error;
+    const freeBytes = diskOf(storage, size)?.freeBytes ?? 0;
+    // A state machine that has deleted its partial copy shows exactly how large that was.
+    const hasCleanedUp = freeBytes > disk.freeBytes / 2;
+    const load = {
+      size,
+      readBytes,
+      writtenBytes: hasCleanedUp ? freeBytes : disk.freeBytes + (keepsFile ? 0 : readBytes),
+      // Another program may have taken space meanwhile, which the load then did not have.
+      insufficientBytes: Math.min(disk.freeBytes, freeBytes) + (keepsFile ? 0 : size),
+    };
+    if (keepsFile && !isUnderestimate(load)) throw error;
+    const need = describeFreeSpace(neededFreeBytes(disk, size, 0, load));
+    return { type: "NoRoom", error, load, message: `The disk has no room to load a snapshot. The node needs ${need}.` };
+  } finally {
+    file.close();
+  }
+}
+
+/** Deletes a snapshot's file, if it is still stored, even if the log depends on it. */
+export function deleteSnapshot(storage: OpenStorage, at: EntryId): void {
+  O.toNullable(storage.takeSnapshot?.(at) ?? O.none)?.close();
+}
+
+/** Rounds up to two digits, so that the text of an alarm does not change with every snapshot. */
+export function describeFreeSpace(bytes: number): string {
+  const tenths = Math.ceil(10 * bytes / 2 ** 20);
+  const step = 10 ** Math.max(0, `${tenths}`.length - 2);
+  return `about ${Math.ceil(tenths / step) * step / 10} MiB of free space`;
+}

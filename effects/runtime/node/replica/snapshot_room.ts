@@ -1,0 +1,150 @@
+// Finds room for a peer's snapshot, or declines it and reports how much space is needed.
+//
+// Only a load shows how large a snapshot becomes in a database. The first attempt is therefore optimistic, and a wrong
+// estimate costs one more transfer:
+//
+// 1. The load fills the volume. The applier drops the snapshot and suspends the old state. The log still begins at that
+//    snapshot, so the node votes as before. After a restart, `rebuild_folder.ts` counts the log as lost instead.
+// 2. The node waits for more room than that load had, and deletes its outdated state if that is safe and provides it.
+//    Meanwhile it takes no entries, which it could neither apply nor compact.
+// 3. `state_repair.ts` fetches another snapshot, unless the leader sends one first.
+//
+// The peers' data may have changed, so a waiting node also repeats the optimistic attempt, at growing intervals.
+import { type FailedLoad, missingRoom, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import { discardOf } from "../contract/disk_reserve.ts";
+import type { Durability } from "../contract/state_machine.ts";
+import type { NodeContext } from "../state/engine.ts";
+import type { Applier } from "./apply.ts";
+import { type DiskWatch, formatMib } from "./disk_space.ts";
+import { describeFreeSpace } from "./load_snapshot.ts";
+
+const FIRST_RETRY_MS = 60_000;
+const MAX_RETRY_MS = 60 * 60_000;
+
+interface SnapshotRoomParts extends NodeContext {
+  readonly machine: { readonly durability?: Durability };
+  readonly applier: Pick<
+    Applier<never, never, never, never>,
+    "awaitedIndex" | "corruption" | "dequeued" | "failedLoad" | "index" | "isRestoring" | "suspendUntilSnapshot"
+  >;
+  readonly disk: DiskWatch;
+  /** Runs `work` between batches, and stops the node if it fails. */
+  readonly runAtRest: (work: () => Promise<void>) => Promise<void>;
+}
+
+interface Offer {
+  readonly index: number;
+  readonly size: number;
+  /** The bytes that an earlier transfer has stored. */
+  readonly received: number;
+}
+
+export class SnapshotRoom {
+  /** Whether the state is suspended, and the last snapshot that could have replaced it does not fit. */
+  isLacking = false;
+  readonly #parts: SnapshotRoomParts;
+  /** The last snapshot, if it was declined or its load has failed. */
+  #wanted: Offer | null = null;
+  #failedLoad: FailedLoad | null = null;
+  #loggedNeed = "";
+  #retryAt = 0;
+  #retryMs = FIRST_RETRY_MS;
+  #oldState: "kept" | "discarding" | "discarded" = "kept";
+
+  constructor(parts: SnapshotRoomParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether to ask for neither entries nor a snapshot. */
+  get isWaiting(): boolean {
+    return this.isLacking && this.#parts.clock.now() < this.#retryAt;
+  }
+
+  /** Returns null if the node accepts a peer's snapshot. */
+  whyDeclined(from: NodeId, offer: Offer): string | null {
+    const { clock, identity: { id } } = this.#parts;
+    this.#noteFailedLoad();
+    const isRetryDue = clock.now() >= this.#retryAt;
+    const missingBytes = this.#missingBytes(offer, isRetryDue ? null : this.#failedLoad);
+    this.#wanted = missingBytes > 0 || this.#oldState === "discarding" ? offer : null;
+    if (this.#wanted === null) return null;
+    if (isRetryDue) this.#delayRetry();
+    if (this.#makeRoom(from, offer.index, missingBytes)) return `Node ${id} is making room for the snapshot.`;
+    return `Node ${id} has no room for a snapshot of ${formatMib(offer.size)}. It needs ${this.#reportNeed(offer)}.`;
+  }
+
+  tick(): void {
+    const { applier, disk } = this.#parts;
+    this.#noteFailedLoad();
+    const needsSnapshot = !applier.isRestoring && (applier.awaitedIndex > 0 || this.#failedLoad !== null);
+    const wanted = needsSnapshot ? this.#wanted : null;
+    const missingBytes = wanted === null ? 0 : this.#missingBytes(wanted, this.#failedLoad);
+    this.isLacking = missingBytes > 0;
+    disk.waitsForSnapshotRoom = this.isWaiting;
+    if (wanted !== null && this.isLacking && !this.#makeRoom(null, wanted.index, missingBytes)) {
+      this.#reportNeed(wanted);
+    }
+  }
+
+  /** Call when a snapshot has replaced the state. */
+  restored(): void {
+    this.#wanted = null;
+    this.#loggedNeed = "";
+    this.#retryMs = FIRST_RETRY_MS;
+    this.#oldState = "kept";
+  }
+
+  #noteFailedLoad(): void {
+    const { dequeued: index, failedLoad } = this.#parts.applier;
+    if (failedLoad === this.#failedLoad) return;
+    this.#failedLoad = failedLoad;
+    if (failedLoad === null) return;
+    this.#wanted = { index, size: failedLoad.size, received: 0 };
+    this.#delayRetry();
+  }
+
+  #delayRetry(): void {
+    this.#retryAt = this.#parts.clock.now() + this.#retryMs;
+    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+  }
+
+  #missingBytes({ received, size }: Offer, failed: FailedLoad | null): number {
+    const { disk, machine } = this.#parts;
+    return missingRoom(disk.measure(), size, received, machine.durability !== undefined, failed);
+  }
+
+  /** Starts to delete the outdated state if that is safe and lets the next offer fit. Returns whether it is doing so. */
+  #makeRoom(from: NodeId | null, index: number, missingBytes: number): boolean {
+    const { applier, disk, engine: { node: { log } }, logger, machine, runAtRest } = this.#parts;
+    if (this.#oldState !== "kept") return this.#oldState === "discarding";
+    const discard = discardOf(machine.durability);
+    const isOutdated = applier.awaitedIndex > 0;
+    // A corrupt state is kept for the operator.
+    if (discard === undefined || (applier.corruption !== null && !isOutdated) || applier.isRestoring) return false;
+    // The log does not continue from an outdated state, so none of its entries depend on that state.
+    const lastIndex = isOutdated ? applier.awaitedIndex - 1 : log.lastIndex;
+    if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex, isOutdated })) return false;
+    logger.log("warn", "Deleting this node's outdated state, because the leader's snapshot does not fit beside it", {
+      applied: applier.index,
+      index,
+    });
+    applier.suspendUntilSnapshot(index, "The outdated state was deleted to make room for a snapshot.");
+    this.#oldState = "discarding";
+    void runAtRest(discard).then(() => this.#oldState = "discarded");
+    return true;
+  }
+
+  /** Raises the alarm, and returns its description of the needed space. */
+  #reportNeed({ size }: Offer): string {
+    const { disk, identity, journal, logger } = this.#parts;
+    const need = describeFreeSpace(neededFreeBytes(disk.own, size, disk.durableBytes, this.#failedLoad));
+    const what = `its disk has no room for the snapshot that it needs. It needs ${need}. ` +
+      "Enlarge its volume, or move other files off it";
+    journal.recordOngoing({ type: "Alert", peer: identity.id, what });
+    // The journal would log the alarm only after a minute.
+    if (need !== this.#loggedNeed) logger.log("warn", `The disk has no room for a snapshot. The node needs ${need}.`);
+    this.#loggedNeed = need;
+    return need;
+  }
+}

@@ -1,0 +1,254 @@
+// A follower returns and needs a snapshot that its volume may have no room to load. This file uses simulated time and a
+// model of a database. `kv/apps/returning_follower_release_test.ts` uses SQLite on real volumes.
+import { assert, assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
+import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
+import { left, right } from "../../../support/either.ts";
+import { releaseTest } from "../../../support/tiers.ts";
+import { times } from "../../../support/times.ts";
+import { Cluster } from "../cluster.ts";
+import { CHUNKS, type Layout, NEW_STATE, PagedCounter, type StoredState } from "./paged_counter.ts";
+
+const MIB = 2 ** 20;
+const CAPACITY = 2 * MIB;
+
+/** RaftKV's database over its snapshot for values of 20 bytes to 10 kB, and a ratio that no estimate allows for. */
+const RATIOS = [1.85, 1.32, 1.12, 1.2, 1.39, 1.97, 1.66, 1.05, 4];
+
+/** Three nodes, of which only node 3 has a small volume. */
+class Outage {
+  readonly cluster: Cluster;
+  readonly random: Random;
+  readonly layout: Layout;
+  readonly disks: MemoryDisk[] = [0, 20, 20, 1].map((factor) => memoryDisk({ capacity: factor * CAPACITY }));
+  readonly machines: PagedCounter[] = [];
+  /** What node 3 has logged since its last start. */
+  log = "";
+  hasStopped = false;
+  /** The reply to the last acknowledged write. */
+  value = 0;
+
+  constructor(fullShare: number, ratio: number, isDiscardable: boolean, seed = 1) {
+    const stateBytes = Math.floor(fullShare * CAPACITY);
+    this.layout = { stateBytes, snapshotBytes: stateBytes / ratio, isDiscardable };
+    this.cluster = new Cluster(3, seed);
+    this.random = seededRandom(seed);
+  }
+
+  /** Node 3 misses writes, which the `compacting` nodes then drop from their logs. Node 1 leads. */
+  async begin(compacting: readonly number[] = [1, 2], hasOwnSnapshot = false): Promise<void> {
+    const { cluster } = this;
+    for (const id of [1, 2, 3]) await this.start(id);
+    await this.write();
+    right(await cluster.waitFor(cluster.node(1).transferLeadership(1)));
+    if (hasOwnSnapshot) right(await cluster.waitFor(cluster.node(3).backup())).close();
+    await this.write();
+    assert(await this.catchesUp(), this.log);
+    await cluster.stop(3);
+    await cluster.clock.advance(6_000);
+    for (let i = 0; i < 3; i++) await this.write();
+    for (const id of compacting) await cluster.waitFor(cluster.node(id).compact());
+    await this.start(3);
+  }
+
+  async start(id: number, stored: StoredState = this.machines[id]?.stored ?? NEW_STATE): Promise<void> {
+    const { clock } = this.cluster;
+    const stateMachine = this.machines[id] = new PagedCounter(
+      this.disks[id],
+      this.layout,
+      stored,
+      () => wait(5, clock),
+    );
+    const logger = { ...silentLogger, log: (_: string, line: string) => void (id === 3 && (this.log += `${line}\n`)) };
+    if (id === 3) Object.assign(this, { log: "", hasStopped: false });
+    const storage = this.storage(id);
+    const node = await this.cluster.start(id, { storage, stateMachine, logger, compaction: { keep: 0 } });
+    if (id === 3) void node.stopped.then(() => this.hasStopped = true);
+  }
+
+  storage(id: number): ReturnType<typeof fileStorage> {
+    return fileStorage("data", { disk: this.disks[id], clock: this.cluster.clock, segmentBytes: 2048 });
+  }
+
+  async write(): Promise<void> {
+    this.value = right(await this.cluster.waitFor(this.cluster.node(2).propose(1, { timeoutMs: 30_000 })));
+    await this.cluster.clock.advance(200);
+  }
+
+  /** Cuts the power of node 3 once it has loaded `chunks` chunks, or after five seconds. */
+  async killDuringLoad(chunks: number): Promise<void> {
+    await this.cluster.clock.runUntil(() => this.machines[3].loadedChunks >= chunks, 5_000);
+    const { stored } = this.machines[3];
+    this.disks[3] = this.disks[3].crash(this.random);
+    this.disks[3].resize(CAPACITY);
+    await this.cluster.stop(3);
+    this.machines[3].stored = stored;
+  }
+
+  /** A node that still has its snapshot file loads it at the start, and refuses to start if that does not fit. */
+  async restart(): Promise<void> {
+    await this.start(3).catch((error) => {
+      assertMatch(error.message, /needs about/);
+      Object.assign(this, { log: error.message, hasStopped: true });
+    });
+  }
+
+  async catchesUp(ms = 15_000): Promise<boolean> {
+    const isCurrent = (): boolean => this.machines[3].stored.value === this.value;
+    await this.cluster.clock.runUntil(() => isCurrent() || this.hasStopped, ms);
+    return isCurrent();
+  }
+
+  /** Enlarges the volume of node 3 until it has the free space that it has last asked for. */
+  grantRequest(): void {
+    const mib = [...this.log.matchAll(/needs about ([\d.]+) MiB of free space/g)].at(-1)?.[1];
+    assert(mib !== undefined, `Node 3 neither catches up nor says what it needs:\n${this.log}`);
+    assertLess(Number(mib) * MIB, 1.7 * this.layout.stateBytes + Math.min(MIB, this.layout.snapshotBytes));
+    this.disks[3].resize(this.disks[3].used() + Math.ceil(Number(mib) * MIB));
+  }
+
+  /** Node 3 must lead with the right state, also after another restart. */
+  async assertRecovered(): Promise<void> {
+    const { cluster } = this;
+    assert(await this.catchesUp(), this.log);
+    await cluster.stop(3);
+    this.disks[3].resize(20 * CAPACITY);
+    await this.start(3);
+    await cluster.clock.advance(3_000);
+    right(await cluster.waitFor((await cluster.leader()).transferLeadership(3)));
+    assertEquals(await cluster.waitFor(cluster.node(3).propose(1)), E.right(this.value + 1));
+    assertEquals(cluster.node(3).status().integrity, undefined);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.cluster.close();
+  }
+}
+
+for (let seed = 1; seed <= times(200, 9); seed++) {
+  Deno.test(`a returning follower catches up, at the latest with the space that it asks for (seed ${seed})`, async () => {
+    const random = seededRandom(seed);
+    const below = (limit: number): number => Math.floor(random.next() * limit);
+    await using outage = new Outage(0.3 + 0.6 * random.next(), RATIOS[seed % RATIOS.length], below(4) > 0, seed);
+    const { cluster, layout } = outage;
+    await outage.begin(below(2) === 0 ? [1] : [1, 2], below(4) === 0);
+    for (let kills = below(4); kills > 0 && cluster.nodes.has(3); kills--) {
+      await outage.killDuringLoad(1 + below(1.5 * CHUNKS));
+      await outage.restart();
+    }
+    if (below(2) === 0) {
+      await cluster.clock.advance(below(3_000));
+      const { id } = await cluster.leader([1, 2]).catch(() => cluster.node(1));
+      await cluster.stop(id);
+      await cluster.clock.advance(below(8_000));
+      await outage.start(id);
+    }
+    await cluster.clock.advance(5_000);
+    await outage.write();
+    const fitsAlone = layout.stateBytes + layout.snapshotBytes < 0.9 * CAPACITY;
+    if (layout.isDiscardable && fitsAlone && cluster.nodes.has(3)) assert(await outage.catchesUp(), outage.log);
+    // The first request may precede any attempt to load, and is then only an estimate.
+    for (let requests = 0; requests < 2 && !await outage.catchesUp(); requests++) {
+      assert(!(layout.isDiscardable && outage.hasStopped && cluster.nodes.has(3)), outage.log);
+      outage.grantRequest();
+      if (outage.hasStopped) await outage.restart();
+    }
+    await outage.assertRecovered();
+  });
+}
+
+Deno.test("after a load has filled the volume, a follower deletes its outdated state and catches up", async () => {
+  await using outage = new Outage(0.56, 1.97, true);
+  await outage.begin();
+  assertEquals([await outage.catchesUp(), outage.machines[3].restores], [true, 2]);
+});
+
+Deno.test("a follower also deletes an outdated state that it has found at its start", async () => {
+  await using outage = new Outage(0.56, 1.97, true);
+  await outage.begin();
+  await outage.killDuringLoad(2);
+  await outage.start(3);
+  await outage.assertRecovered();
+});
+
+Deno.test("a snapshot that just fits beside a user's own state is loaded at once", async () => {
+  await using outage = new Outage(4, 1, false);
+  outage.disks[3].resize(2.16 * outage.layout.stateBytes);
+  await outage.begin();
+  assertEquals([await outage.catchesUp(), outage.machines[3].restores], [true, 1]);
+});
+
+releaseTest(
+  "a follower without room keeps its state and its log's size, rarely retries, and never gives up",
+  async () => {
+    await using outage = new Outage(0.56, 1.97, true);
+    const { cluster, machines } = outage;
+    await outage.begin();
+    cluster.network.cut(2, 3); // No majority is then known to have a newer state.
+    cluster.network.cut(3, 2);
+    await cluster.clock.advance(5_000);
+    const { last } = cluster.node(3).status();
+    await outage.write();
+    assertEquals(cluster.node(3).status().last, last);
+    await cluster.clock.advance(6 * 60_000);
+    assertEquals([outage.hasStopped, machines[3].stored.value, machines[3].restores], [false, 2, 3]);
+    outage.grantRequest();
+    assert(await outage.catchesUp(), outage.log);
+  },
+);
+
+Deno.test("a follower that has lost an acknowledged snapshot elects no node that lacks it, and serves no read", async () => {
+  await using outage = new Outage(0.33, 1.2, false);
+  const { cluster } = outage;
+  await outage.begin();
+  // Only nodes 1 and 3 store the next write.
+  await cluster.stop(2);
+  const written = cluster.node(1).propose(1);
+  await outage.killDuringLoad(CHUNKS - 1);
+  outage.value = right(await cluster.waitFor(written));
+  await cluster.stop(1);
+  await outage.start(2);
+  for (let starts = 0; starts < 2; starts++) {
+    await outage.start(3);
+    await cluster.clock.advance(10_000);
+    assertEquals([2, 3].filter((id) => cluster.node(id).status().role === "leader"), []);
+    left(await cluster.waitFor(cluster.node(3).read(null, { consistency: "stale" })));
+    assertEquals([outage.machines[3].stored.value, outage.log.includes("The log was rebuilt")], [2, starts === 0]);
+    await cluster.stop(3);
+  }
+  for (const id of [1, 3]) await outage.start(id);
+  await outage.assertRecovered();
+});
+
+Deno.test("a new leader's complete log is not applied on top of an outdated state", async () => {
+  await using outage = new Outage(0.33, 1.2, false);
+  await outage.begin([1]);
+  await outage.killDuringLoad(5);
+  await outage.cluster.stop(1);
+  await outage.start(3);
+  await outage.assertRecovered();
+});
+
+Deno.test("without peers, a directory that has lost its snapshot is left unchanged", async () => {
+  await using outage = new Outage(0.33, 1.2, false);
+  await outage.begin();
+  await outage.killDuringLoad(5);
+  const files = outage.disks[3].list("data");
+  const repair = { applied: outage.machines[3].stored.index, isStateLost: false, hasPeers: () => false };
+  assertGreater(repair.applied, 0);
+  assertMatch(left(await outage.cluster.waitFor(outage.storage(3).open(repair))).message, /no other node has a copy/);
+  assertEquals(outage.disks[3].list("data"), files);
+});
+
+Deno.test("a state that is ahead of everything that the log has lost is not taken for an outdated one", async () => {
+  await using outage = new Outage(0.33, 1.2, false);
+  await outage.begin();
+  await outage.killDuringLoad(5);
+  await outage.start(3);
+  await outage.cluster.stop(3);
+  await assertRejects(() => outage.start(3, { ...outage.machines[3].stored, index: 1_000 }), Error, "ahead of the log");
+});
