@@ -4,6 +4,7 @@
 // While more than a quarter of the reserve is free, the requests of the last two seconds may together add half of the
 // space above that mark. Below it, a request may add no more than it frees. All replicas use the same estimate of what
 // a request adds, which counts a small value at up to four times its size, because the database may need that much.
+// Down to an eighth of the reserve, scripts may still add up to 256 bytes, a few times per second.
 //
 // The rows that one request rewrites may take the largest of these sizes:
 // - half of the space above a quarter of the reserve;

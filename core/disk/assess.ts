@@ -3,6 +3,9 @@
 // While a majority has ample room, a voter below its reserve is a faulty minority: it gives up leadership and falls
 // behind. Otherwise our own data is filling the volumes, and all nodes reject the commands that can add data, so that
 // deletes still reach every replica. Nothing is replicated, and writes resume when there is space.
+//
+// In terms of the marks of `reserve.ts`: ample room is twice the reserve, and a node that falls behind stops taking entries
+// at a quarter of it. Writes resume an eighth above the reserve, and a burst is rejected if it could use up half of it.
 import { type Configuration, isLearner } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
