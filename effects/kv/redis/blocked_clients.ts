@@ -394,7 +394,13 @@ class Pops {
       try {
         const refusal = await this.#prepare();
         group = this.#takeGroup();
-        const replies = refusal === undefined ? await this.#propose(group) : group.map(() => refusal);
+        if (refusal !== undefined) {
+          // Refusing to put elements back would lose them, so those calls wait for a leader.
+          const isRestoring = ({ call }: QueuedCall): boolean => RESTORING_CALLS.has(call.requests);
+          for (const one of group) if (!isRestoring(one)) one.resolve(refusal);
+          group = group.filter(isRestoring);
+        }
+        const replies = await this.#propose(group);
         // The calls of an entry share its memory limit. Those that did not fit get another entry.
         this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
         group.forEach(({ resolve }, i) => isLeftOver(replies[i]) || resolve(replies[i]));

@@ -1,6 +1,8 @@
 // Blocking pops and reads.
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import { mayGrow } from "../../../effects/kv/machine/growth.ts";
 import { callOf } from "../engine/replica.ts";
 import type { FakeSocket } from "./fake_socket.ts";
@@ -145,6 +147,17 @@ describe("a blocked client", LANDING, () => {
       });
     }
   }
+
+  withClients("returns the element although the leader is lost after the pop", async ({ node }, client, writer) => {
+    await ask(writer, "RPUSH k a\n");
+    const read = node.read;
+    await disconnectDuring("BLPOP k 0", node, client, () => {
+      node.about = { lead: O.none };
+      node.read = () => Promise.resolve(E.left({ type: "Rejected", reason: "NoLeader", leader: O.none }));
+    });
+    Object.assign(node, { about: {}, read });
+    assertEquals(await ask(writer, "LRANGE k 0 -1\n"), "*1 $1 a");
+  });
 
   withClients("does not return the TTL to a list that was created since", async ({ node }, client, writer) => {
     node.about = { clusterVersion: 4 };
