@@ -294,7 +294,8 @@ Deno.test("a disk that fills up or fails leaves no file", async () => {
     disk.fail(operation);
     const [code, said] = await run(partsWith(() => answerOf(BYTES), disk));
     assertEquals([code, said.startsWith("Cannot write file")], [1, true], `${operation}: ${said}`);
-    if (operation !== "syncFolder") assert(!disk.list("").includes("file"), operation);
+    // The directory is synced after the rename, when the file is complete.
+    assertEquals(disk.list(""), operation === "syncFolder" ? ["file"] : [], operation);
   }
 });
 

@@ -1,5 +1,5 @@
 // Encoding of the reducer state.
-import { assertEquals, assertMatch, assertNotStrictEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import {
   DEFAULT_OPTIONS,
@@ -67,10 +67,14 @@ landingTest("A decoded node", async (t) => {
     );
   });
 
-  await t.step("shares no memory with the original", () => {
+  await t.step("shares memory with its input, but not with the original or a later encoding", () => {
     const bytes = encode(NODES.leader, writeNode);
-    const node = right(decode(bytes.slice(), readNode));
-    assertNotStrictEquals(node.log.at(1001).data.buffer, NODES.leader.log.at(1001).data.buffer);
+    const [original, decoded] = [NODES.leader, right(decode(bytes, readNode))].map(({ log }) => log.at(1001).data);
+    const expected = [...original];
+    encode(new Uint8Array(bytes.length).fill(0xee), (writer, filler) => writer.bytes(filler));
+    assertEquals([...decoded], expected);
+    bytes.fill(0xff);
+    assertEquals([[...original], decoded[0]], [expected, 0xff]);
   });
 });
 
