@@ -33,6 +33,9 @@ import type { RunHooks, SimWorld, Workload } from "./workload.ts";
 /** These delay no member. Writes are lost in a crash, which is counted too, or when a removed node is switched off. */
 const HARMLESS_FAULTS: readonly string[] = ["memberChanges", "clientRetries", "lostWrites"] satisfies FaultName[];
 
+/** A crash or a partition no longer disturbs a cluster this many election timeouts after its end. */
+const SETTLING_TIMEOUTS = 20;
+
 export class World<Command, Reply, Query, Answer> implements SimWorld<Command, Reply, Query, Answer>, FaultyWorld {
   readonly clock: SimulatedClock = new SimulatedClock();
   readonly network: MemoryNetwork;
@@ -113,10 +116,28 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   get hasHadFaults(): boolean {
+    return this.#hasHadFaultsBesides(() => 0);
+  }
+
+  get isDisturbed(): boolean {
+    const { electionMs, events } = this.plan;
+    const settledAt = this.clock.now() - SETTLING_TIMEOUTS * electionMs;
+    const ended = events.filter((one) =>
+      (one.type === "crashes" || one.type === "partitions") && one.at + one.forMs < settledAt
+    );
+    const hasLaterFault = events.some((one) =>
+      one.type !== "memberChanges" && one.at <= this.clock.now() && !ended.includes(one)
+    );
+    return hasLaterFault
+      ? this.hasHadFaults
+      : this.#hasHadFaultsBesides((name) => ended.filter(({ type }) => type === name).length);
+  }
+
+  #hasHadFaultsBesides(ignoredCount: (name: string) => number): boolean {
     const { loss, reordering } = this.plan.faults;
     const counts = Object.entries(this.observer.counted.faults);
     return this.hasLastingFaults || loss + reordering > 0 ||
-      counts.some(([name, count]) => count > 0 && !HARMLESS_FAULTS.includes(name));
+      counts.some(([name, count]) => count > ignoredCount(name) && !HARMLESS_FAULTS.includes(name));
   }
 
   chance(name: string): Random {

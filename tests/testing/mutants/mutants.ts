@@ -5,6 +5,7 @@ import { DISCOVERY } from "./list/discovery.ts";
 import { PROCESSES } from "./list/processes.ts";
 import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
+import { EXCUSES } from "./list/excuses.ts";
 import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
 import { HOST } from "./list/host.ts";
@@ -26,6 +27,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY,
   ...CLIENTS,
   ...RUNTIME,
+  ...EXCUSES,
   ...SERVICE,
   ...DISCOVERY,
   ...PROCESSES,

@@ -2,7 +2,8 @@
 // leader that loses its vote without a transfer steps down, and the others then wait for their election timeout.
 //
 // The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its
-// vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted.
+// vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted. The
+// excuse of a crash or a partition expires twenty election timeouts after its end.
 // A test may instead declare one member `impaired`, which excuses nothing, and may watch a transfer as an empty change.
 // Only plans with `STRICT_CHANGES` have this check.
 import * as O from "fp-ts/lib/Option.js";
@@ -20,8 +21,8 @@ export const CHANGE_PAUSES_BRIEFLY = "A membership change pauses writes only bri
 const TRANSFER_ROUND_TRIPS = 4;
 
 interface CheckedWorld extends Pick<FaultyWorld, "clock" | "configuration" | "fail" | "leader" | "plan" | "up"> {
-  /** Whether any fault other than a membership change has been injected so far. */
-  readonly hasHadFaults: boolean;
+  /** Whether any fault other than a membership change may still have an effect. */
+  readonly isDisturbed: boolean;
 }
 
 /** A change that is in progress, or after which the cluster has not served yet. */
@@ -63,8 +64,8 @@ export class ChangePauses implements Check {
 
   stepped(): void {
     if (this.#watched.length === 0) return;
-    const { hasHadFaults, leader } = this.#world;
-    if (hasHadFaults) {
+    const { isDisturbed, leader } = this.#world;
+    if (isDisturbed) {
       this.counted.excused += this.#watched.length;
       this.#watched = [];
     } else if (acceptsWrites(leader?.node ?? null)) {

@@ -29,8 +29,8 @@ export interface Plan {
 }
 
 /**
- * Marks a plan of raftfold's own tests, which have stricter checks of membership changes. A user's run that has passed in
- * an earlier release must not fail one of those.
+ * Marks a plan of raftfold's own tests, which have stricter checks of membership changes, and narrower excuses. A
+ * user's run that has passed in an earlier release must not fail because of them.
  */
 export const STRICT_CHANGES: unique symbol = Symbol("raftfold.strictChanges");
 

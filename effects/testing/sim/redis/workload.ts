@@ -2,12 +2,14 @@
 import { asLatin1 } from "../../../kv/engine/words.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
 import type { Random } from "../../../runtime/random/random.ts";
-import { ReplyError, type RespClient } from "../../processes/resp_client.ts";
 import { eventually } from "../checks/eventually.ts";
 import type { Tally } from "../observe/outcome.ts";
+import { STRICT_CHANGES } from "../plan/plan.ts";
 import type { SimWorld, Workload } from "../workload.ts";
 import { RedisClient } from "./client.ts";
+import type { KvNode } from "./held_jobs.ts";
 import { COUNTER_KEY, LIST_KEY, RedisHistory, STRING_KEYS } from "./history.ts";
+import { Jobs } from "./jobs.ts";
 import { MemoryServer } from "./memory_server.ts";
 
 export type KvWorld = SimWorld<KvCommand, KvReply, KvQuery, KvAnswer>;
@@ -24,14 +26,20 @@ const JOB_ROLES = ["producer", "worker", "worker", "worker"] as const;
 export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAnswer> {
   readonly history: RedisHistory;
   readonly #world: KvWorld;
-  readonly #servers = new Map<KvWorld["running"][number], MemoryServer>();
-  readonly #jobs = new Jobs<KvWorld["running"][number]>();
+  readonly #servers = new Map<KvNode, MemoryServer>();
+  readonly #jobs: Jobs;
   #clients: Promise<unknown> = Promise.resolve();
   #isOver = false;
 
   constructor(world: KvWorld) {
     this.#world = world;
+    this.#jobs = new Jobs(STRICT_CHANGES in world.plan);
     this.history = new RedisHistory(world.clock);
+  }
+
+  /** The number of acknowledged jobs, and how many of them were lost. */
+  get jobCounts(): Jobs["counted"] {
+    return this.#jobs.counted;
   }
 
   start(): void {
@@ -61,7 +69,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
       if (!isServed) world.fail("Recovery", `node ${host.id} does not serve Redis clients after healing`);
     }
     let failure: string | null = null;
-    const hasFailed = (node: KvWorld["running"][number]): boolean => !world.running.includes(node);
+    const hasFailed = (node: KvNode): boolean => !world.running.includes(node);
     // Jobs that were popped for departed workers may still be on their way back.
     await eventually(world, async () => {
       const node = world.leader?.raft;
@@ -119,7 +127,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     return CLIENT_TIMEOUTS * this.#world.plan.electionMs;
   }
 
-  #connect(id: number, node: KvWorld["running"][number], random: Random): RedisClient {
+  #connect(id: number, node: KvNode, random: Random): RedisClient {
     return new RedisClient(id, this.#serverOf(node).connect(), {
       history: this.history,
       random,
@@ -127,63 +135,17 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     });
   }
 
-  #serverOf(node: KvWorld["running"][number]): MemoryServer {
+  #serverOf(node: KvNode): MemoryServer {
     return this.#servers.get(node) ?? this.#startServer(node);
   }
 
-  #startServer(node: KvWorld["running"][number]): MemoryServer {
+  #startServer(node: KvNode): MemoryServer {
     const world = this.#world;
     const random = world.chance(`redis server ${this.#servers.size}`);
-    const server = new MemoryServer({ node, clock: world.clock, random }, () => world.hosts[node.id - 1].raft === node);
+    const options = { node: this.#jobs.observe(node), clock: world.clock, random };
+    const server = new MemoryServer(options, () => world.hosts[node.id - 1].raft === node);
     this.#servers.set(node, server);
     world.watch(node.stopped.then(() => server.close()));
     return server;
-  }
-}
-
-// ---- Jobs ----
-// Producers and impatient workers of one job queue. Workers block, and often disconnect before their reply.
-//
-// Every acknowledged job must be delivered exactly once or still be queued. Only the failure of a worker's own node
-// excuses a loss.
-
-const KEY = "jobs";
-const POPS = [["BLPOP", KEY, "0"], ["BRPOP", KEY, "0.3"], ["BLMPOP", "1", "1", KEY, "LEFT"]];
-const MAX_PATIENCE_MS = 2_000;
-
-class Jobs<Node> {
-  readonly #acknowledged: string[] = [];
-  readonly #delivered: string[] = [];
-  /** The node of each pop that got no result. */
-  readonly #unanswered: Node[] = [];
-  #count = 0;
-
-  async push(connection: RespClient, random: Random, timeoutMs: number): Promise<void> {
-    const jobs = Array.from({ length: 1 + Math.floor(3 * random.next()) }, () => `task-${++this.#count}`);
-    const outcome = await connection.ask(["RPUSH", KEY, ...jobs], timeoutMs);
-    if (outcome.type === "Reply" && typeof outcome.reply === "number") this.#acknowledged.push(...jobs);
-  }
-
-  async work(connection: RespClient, node: Node, random: Random): Promise<void> {
-    const pop = POPS[Math.floor(POPS.length * random.next())];
-    const outcome = await connection.ask(pop, 1 + random.next() ** 3 * MAX_PATIENCE_MS);
-    if (outcome.type !== "Reply" || outcome.reply instanceof ReplyError) this.#unanswered.push(node);
-  }
-
-  /** Call with what a server writes to a worker. No server can know whether a worker still reads it. */
-  sent(text: string): void {
-    this.#delivered.push(...text.match(/task-\d+/g) ?? []);
-  }
-
-  /** Describes a lost or repeated job, or returns null. */
-  async failure(connection: RespClient, hasFailed: (node: Node) => boolean, timeoutMs: number): Promise<string | null> {
-    const outcome = await connection.ask(["LRANGE", KEY, "0", "-1"], timeoutMs);
-    if (outcome.type !== "Reply" || !Array.isArray(outcome.reply)) return "the job queue cannot be read";
-    const found = [...this.#delivered, ...outcome.reply];
-    const repeated = found.find((job, i) => found.indexOf(job) !== i);
-    if (repeated !== undefined) return `${repeated} was delivered twice, or delivered and kept`;
-    const lost = this.#acknowledged.filter((job) => !found.includes(job));
-    const excused = this.#unanswered.filter(hasFailed).length;
-    return lost.length <= excused ? null : `${lost.join(", ")} neither reached a worker nor stayed in the queue`;
   }
 }

@@ -13,7 +13,7 @@ import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import { scenarioOf } from "../lasting/scenario.ts";
-import { DEFAULT_REQUEST_TIMEOUT } from "../plan/plan.ts";
+import { DEFAULT_REQUEST_TIMEOUT, STRICT_CHANGES } from "../plan/plan.ts";
 import type { SimHost } from "../workload.ts";
 import { faultyMachine } from "./component_faults.ts";
 import { type ByteLocation, haveSameFiles } from "./corruption.ts";
@@ -51,6 +51,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
   /** The number of active `holdDown` calls. */
   #holds = 0;
+  /** Whether the node has reported corruption that was injected into its own files or state. */
+  #hasBeenCorrupt = false;
 
   /** Creates a stopped host with an empty disk. */
   constructor(id: NodeId, environment: HostEnvironment<Command, Reply, Query, Answer>, name: string = `machine ${id}`) {
@@ -260,17 +262,24 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
     if (fields?.code !== INTEGRITY_PROBLEM) return;
     const sentence = `node ${this.id} reports: ${message}`;
-    if (faults.flippedBits + faults.corruptStates + faults.corruptLogs + faults.divergedStates > 0) tell(sentence);
+    this.#hasBeenCorrupt ||= this.diskFaults.has("flippedBits") || this.faults.corruption !== "none";
+    const isCorrupt = STRICT_CHANGES in this.#environment.plan
+      ? this.#hasBeenCorrupt
+      : faults.flippedBits + faults.corruptStates + faults.corruptLogs > 0;
+    // Every node reports a replica that differs.
+    if (isCorrupt || faults.divergedStates > 0) tell(sentence);
     else fail("Integrity checks pass", sentence);
   }
 
   #stopped(reason: StopReason): void {
     if (reason.type === "Closed") return;
-    const hasDiskFault = this.diskFaults.size > 0;
     const error = STORAGE_ERRORS.get(reason);
     if (error?.type === "DiskFull" && error.path.endsWith(".part")) {
       return this.#environment.fail("A failed snapshot stops nothing", `node ${this.id} stopped: ${error.message}`);
     }
+    // In raftfold's own runs, a full disk does not excuse any other error of the storage.
+    const isOtherError = STRICT_CHANGES in this.#environment.plan && error !== undefined && error.type !== "DiskFull";
+    const hasDiskFault = [...this.diskFaults].some((fault) => fault !== "fullDisks" || !isOtherError);
     if (reason.type !== "StorageFailed" || !hasDiskFault) {
       const why = reason.type === "Fault" ? reason.reason.type : reason.message;
       return this.#environment.fail(

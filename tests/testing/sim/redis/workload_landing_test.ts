@@ -1,23 +1,35 @@
 // Scripts, WATCH and lists from all nodes under faults, and the checks of their history.
-import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertGreater, assertLessOrEqual, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
 import { redisSubject } from "../../../../effects/testing/sim/batch/kv_subject.ts";
+import { loadLua } from "../../../../effects/kv/lua/mod.ts";
+import { kvApp } from "../../../../effects/testing/sim/kv_app.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { QUEUE_KEY, RedisHistory } from "../../../../effects/testing/sim/redis/history.ts";
+import { RedisWorkload } from "../../../../effects/testing/sim/redis/workload.ts";
 import { times } from "../../../support/times.ts";
 import { shortPlan } from "../setup.ts";
+import { runPlan } from "../strict_changes.ts";
 import { RELEASE } from "../../../support/tiers.ts";
 
 describe("Redis clients on all nodes", RELEASE, () => {
-  it("have a linearizable history under all faults", async () => {
-    let answered = 0;
+  it("have a linearizable history under all faults, and lose few jobs with their nodes", async () => {
+    await loadLua();
+    let [answered, jobs, lostJobs] = [0, 0, 0];
     for (let seed = 1; seed <= times(10); seed++) {
-      const { outcome } = await redisSubject.run({ ...shortPlan(seed, PROFILES.chaos, times(30, 8)), clients: 6 });
+      let clients!: RedisWorkload;
+      const plan = { ...shortPlan(seed, PROFILES.chaos, times(30, 8)), clients: 6 };
+      const outcome = await runPlan(kvApp({ durable: seed % 3 === 0 }), plan, {
+        workload: (world) => clients = new RedisWorkload(world),
+      });
       assertEquals(outcome.failure, null, `seed ${seed}`);
       answered += outcome.tally.requests.answered;
+      jobs += clients.jobCounts.acknowledged;
+      lostJobs += clients.jobCounts.lost;
     }
     assertGreater(answered, 100);
+    assertLessOrEqual(lostJobs, 3 + jobs / 50);
   });
 
   it("are deterministic", async () => {
