@@ -1,0 +1,1 @@
+export { default } from "npm:pino@10.4.0";

@@ -1,0 +1,1 @@
+export { default } from "npm:pino-roll@4.0.0";
