@@ -17,13 +17,16 @@ const MAX_LINE_CHARS = 2 ** 24;
 /** Hidden files, and those that only quote numbered lines. */
 const NO_LOG = /^\.|\.(?:[cm]?[jt]sx?|md|html|snap)$/;
 
-/** Searches `folder`, and the subdirectories from which logs are read anyway. */
+/** Searches `folder`, its subdirectories that are not skipped, and the deeper ones from which logs are read anyway. */
 export async function withNumberedLogs(folder: string, { files, skipped }: FolderLogs): Promise<FolderLogs> {
   const read = new Set(files);
   const unread = new Set(skipped.flatMap(({ file, mayHoldMessages }) => mayHoldMessages ? file : []));
-  for (const directory of new Set([folder.replace(/[\\/]+$/, ""), ...files.map(parentDirectory)])) {
+  const top = folder.replace(/[\\/]+$/, "");
+  const directories = new Set([top, ...files.map(parentDirectory)]);
+  for (const directory of directories) {
     for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
       const file = `${directory}/${entry.name}`;
+      if (directory === top && entry.isDirectory() && !skipped.some((one) => one.file === file)) directories.add(file);
       if (!entry.isFile() || NO_LOG.test(entry.name) || read.has(file)) continue;
       if (await isNumbered(file, unread.has(file) ? Infinity : MAX_SEARCHED_LINES)) read.add(file);
     }

@@ -14,12 +14,13 @@ import * as O from "fp-ts/lib/Option.js";
 import { Log, type Message, type Node, proposal } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport, recordLog, scanLog } from "../../../effects/replay/message_log/mod.ts";
 import { withMarker } from "../../../effects/replay/message_log/native/marker.ts";
+import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
 import { checkFiles, type Files, saved } from "../message_log/recorded_runs.ts";
-import { journalRecord, type Lines, oneOf } from "../saved/forms.ts";
+import { journalRecord, type Lines, oneOf, wrapped, writeFiles } from "../saved/forms.ts";
 import { randomFrom, type Result, resultOf } from "./numbered_runs.ts";
 import { LOGGERS, replay } from "./properties.ts";
 
@@ -127,8 +128,10 @@ landingTest("a marker or a statement inside a command is data", () => {
     prevLogTerm: 0,
     leaderCommit: 0,
   };
-  const line = JSON.stringify({ ...foreign, entries: [{ term: 1, command: runOf()[1] }] });
-  assertEquals(reportOf(["raftfold: test one", line]).format, "figure-2");
+  for (const command of [runOf()[1], JSON.parse(runOf()[1])]) {
+    const line = JSON.stringify({ ...foreign, entries: [{ term: 1, command }] });
+    assertEquals(reportOf(["raftfold: test one", line]).format, "figure-2");
+  }
 });
 
 landingTest("applied commands are compared through every logger", () => {
@@ -227,4 +230,15 @@ landingTest("no damage to numbered lines crashes the reader or accuses the host"
     const { findings, verdict } = check(text.split("\n"));
     assert(verdict !== "failed" && findings.length === 0, `attempt ${i}: ${findings}`);
   }
+});
+
+Deno.test("one record may hold all lines, and a record may be split", () => {
+  const lines = runOf("a");
+  assertEquals(check([JSON.stringify({ entries: lines.map((text) => ({ text })) })]), PASSED);
+  assertEquals(check(wrapped(lines.map(LOGGERS.pino), 100)), PASSED);
+});
+
+landingTest("files of any name are found in subdirectories", async () => {
+  const files = numbered(new Processes().lead(1, "a").files).map((lines, i) => [`n${i}/current`, lines] as const);
+  assertEquals(await replay(writeFiles(tempDirectory(), files)), { ...PASSED, reasons: [] });
 });

@@ -58,7 +58,8 @@ export interface RecordedLog {
  * ```
  */
 export function recordLog(options: NumberedLogOptions | RecordLogOptions = {}): RecordedLog {
-  return recordWith(numberingFor("numbered" in options && options.numbered), options);
+  const { numbered }: NumberedLogOptions = options;
+  return recordWith(numberingFor(numbered), options);
 }
 
 export function recordWith(

@@ -20,7 +20,7 @@ export interface ScanListener {
   intact?(found: NumberedLine, saved: SavedLine, suffix: string): void;
   /** `cause` is a clause. */
   damaged?(claimed: LineId, saved: SavedLine, cause: string): void;
-  /** `text` begins with `raftfold: applied`. */
+  /** `text` begins with `raftfold: applied`. It has only those words if the rest is damaged. */
   applied?(text: string, saved: SavedLine): void;
   /** A line of `recordLog` without a number. */
   unnumbered?(saved: SavedLine): void;
@@ -40,9 +40,9 @@ const KEYWORD = new RegExp(
 /** An unescaped marker cannot be inside a JSON string, so it always begins another line. */
 const MARKER_FIELD = /\{?"raftfold"(?= ?(?:: ?(?:"|$)|$))/;
 
-/** The text before a command, in a handwritten or indented log or in that of another implementation. */
-const BEFORE_COMMAND =
-  /\bentries\W{1,4}[[<{]|"log": ?\[|\b(?:command|cmd)"?[:=] ?"?\{?\\*"?$|^\s+"(?:data|context)": "|"snapshot": ?\{/i;
+const COMMAND_KEY = /\b(?:command|cmd)"?[:=] ?"?\{?\\?"?$|^\s+"(?:data|context)": "/i;
+const ENTRIES_KEY = /\bentries\W{1,4}[[<{]|"log": ?\[|"snapshot": ?\{/i;
+const RAFT_WORD = /term\b|propose|append|"nodes"|"state"/i;
 
 /** A collector's record may wrap a logger's, and so on. */
 const MAX_NESTED_STRINGS = 4;
@@ -55,6 +55,8 @@ interface Fragment {
   readonly saved: SavedLine;
   readonly object: OpenObject;
   text: string;
+  /** If it is instead the rest of a record from the string that holds the line: the number of strings around that record. */
+  readonly depth: number | null;
   /** The number of intact lines before it. */
   readonly position: number;
 }
@@ -86,29 +88,50 @@ export class LineScanner {
   #scan(text: string, saved: SavedLine, depth: number): void {
     const exact = readExact(text);
     if (exact !== null) return this.#addIntact(exact, saved, "");
-    const match = KEYWORD.exec(text);
-    const before = text.slice(0, match?.index ?? 0);
-    if (match === null) return this.#continueFragment(text, saved);
-    const { applied, marker, unnumbered } = match.groups ?? {};
+    let rest: string | null = text;
+    for (let match; rest !== null && (match = KEYWORD.exec(rest)) !== null;) {
+      if (match.groups?.unnumbered === undefined && precedesCommand(rest.slice(0, match.index))) break;
+      rest = this.#takeKeyword(rest, match, saved, depth);
+    }
+    if (rest === text) this.#continueFragment(text, saved);
+  }
+
+  /** Returns the text after the keyword's string, or null if the keyword concerns the whole rest of the line. */
+  #takeKeyword(text: string, { groups = {}, index }: RegExpExecArray, saved: SavedLine, depth: number): string | null {
+    const { applied, marker, unnumbered } = groups;
     if (unnumbered !== undefined) this.#listener.unnumbered?.(saved);
     // A killed process may have left half a line before a marker.
     if (marker !== undefined || unnumbered !== undefined) {
-      for (const part of text.split(MARKER_FIELD).slice(1)) this.#open(`{"raftfold"${part}`, saved);
-    } else if (BEFORE_COMMAND.test(before)) this.#continueFragment(text, saved);
-    else {
-      const string = depth < MAX_NESTED_STRINGS ? stringAround(text, match.index) : null;
-      if (string !== null) { for (const line of splitLines(withoutColors(string))) this.#scan(line, saved, depth + 1); }
-      else if (applied !== undefined) this.#listener.applied?.(text.slice(match.index), saved);
-      else this.#addDamaged(text, saved, "is truncated, or is quoted in another way than as a JSON string");
+      for (const object of text.split(MARKER_FIELD).slice(1).map((part) => `{"raftfold"${part}`)) {
+        if (!this.#close(object, saved)) this.#open(object, saved, null);
+      }
+      return null;
     }
+    const start = depth < MAX_NESTED_STRINGS ? startOfString(text, index) : -1;
+    const end = start < 0 ? null : valueEnd(text, start);
+    const string = end === null || end < index ? null : parseString(text.slice(start, end));
+    if (string !== null) {
+      for (const line of splitLines(withoutColors(string))) this.#scan(line, saved, depth + 1);
+      return text.slice(Number(end));
+    }
+    const isUnclosed = start >= 0 && end === null;
+    if (isUnclosed) this.#open(`{ ${text.slice(start)}`, saved, depth);
+    else if (applied !== undefined) this.#listener.applied?.(start < 0 ? text.slice(index) : applied, saved);
+    else this.#addDamaged(text, saved, "is quoted in another way than as a JSON string");
+    return null;
   }
 
-  #open(text: string, saved: SavedLine): void {
-    if (this.#close(text, saved)) return;
+  #open(text: string, saved: SavedLine, depth: number | null): void {
     this.#abandon(saved.source);
     this.hasBrokenLines = true;
     this.#latestSource = saved.source;
-    this.#fragments.set(saved.source, { saved, text, object: new OpenObject(text), position: this.#intactLines });
+    this.#fragments.set(saved.source, {
+      saved,
+      text,
+      depth,
+      object: new OpenObject(text),
+      position: this.#intactLines,
+    });
   }
 
   /** Returns false if the object at the start of `text` does not end in it. */
@@ -131,14 +154,18 @@ export class LineScanner {
     fragment.text += text;
     fragment.object.add(text);
     if (!fragment.object.isClosed) return;
-    if (this.#close(fragment.text, fragment.saved)) this.#fragments.delete(source);
-    else this.#abandon(source);
+    this.#fragments.delete(source);
+    if (fragment.depth === null) this.#close(fragment.text, fragment.saved);
+    else this.#scan(fragment.text, fragment.saved, fragment.depth + 1);
   }
 
   #abandon(source: string | null): void {
     const fragment = this.#fragments.get(source);
     this.#fragments.delete(source);
-    if (fragment !== undefined) this.#addDamaged(fragment.text, fragment.saved, "is truncated");
+    if (fragment === undefined) return;
+    const applied = KEYWORD.exec(fragment.text)?.groups?.applied;
+    if (applied !== undefined) this.#listener.applied?.(applied, fragment.saved);
+    else this.#addDamaged(fragment.text, fragment.saved, "is truncated");
   }
 
   #addIntact(found: NumberedLine, saved: SavedLine, suffix: string): void {
@@ -154,11 +181,19 @@ export class LineScanner {
   }
 }
 
-/** The value of the JSON string that contains the position `at`, if there is one. */
-function stringAround(text: string, at: number): string | null {
+/** Whether a command follows, in a handwritten or indented log or in that of another implementation. */
+function precedesCommand(text: string): boolean {
+  return COMMAND_KEY.test(text) || (RAFT_WORD.test(text) && ENTRIES_KEY.test(text));
+}
+
+/** The position of the quote that opens the JSON string around the position `at`, or -1. */
+function startOfString(text: string, at: number): number {
   let start = text.lastIndexOf('"', at);
   while (start > 0 && text[start - 1] === "\\") start = text.lastIndexOf('"', start - 1);
   // After any other character, the quote ends a string of the prefix.
-  const end = start === 0 || /[\s:=,[(]/.test(text[start - 1] ?? "") ? valueEnd(text, start) : null;
-  return end === null || end < at ? null : O.toNullable(O.tryCatch((): string => JSON.parse(text.slice(start, end))));
+  return start <= 0 || /[\s:=,[(]/.test(text[start - 1]) ? start : -1;
+}
+
+function parseString(json: string): string | null {
+  return O.toNullable(O.tryCatch((): string => JSON.parse(json)));
 }
