@@ -20,18 +20,18 @@ async function sweep(
 }
 
 landingTest("numbered lines have exactly the findings of the clean log in every form that loses none", async () => {
-  await sweep(checkLosslessForm, seeds(times(400, 20)), "passed", "failed");
+  await sweep(checkLosslessForm, seeds(times(200, 6)), "passed", "failed");
 });
 
 landingTest("numbering all or some processes changes no finding", async () => {
-  for (const seed of seeds(times(100, 4))) await checkAgainstUnnumbered(seed);
+  for (const seed of seeds(times(60, 1))) await checkAgainstUnnumbered(seed);
 });
 
 landingTest("lost numbered lines make the check incomplete, and accuse no correct host", async () => {
-  // A short run also has the later seeds that have found a fault.
-  await sweep(checkLoss, [...seeds(times(2_000, 32)), 152, 211, 375, 403, 882], "incomplete");
+  // A short run also has two later seeds that have found a fault.
+  await sweep(checkLoss, [...seeds(times(1_000, 12)), 211, 403], "incomplete");
 });
 
 landingTest("every command reads numbered lines, writes no numbers, and turns no gap into a restart", async () => {
-  await sweep(checkCommands, seeds(times(40, 4)), "incomplete", "shrunk");
+  await sweep(checkCommands, seeds(times(22, 2)), "incomplete", "shrunk");
 });

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import type { Life, Outline } from "./outline.ts";
-import { isEmpty } from "./process_log.ts";
+import { groupOf, isEmpty } from "./process_log.ts";
 import { haveRunTogether, inOrderOfStarts, orderOfProcesses, precedes } from "./process_order.ts";
 import { compareStarts } from "./stored_states.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
@@ -24,6 +24,7 @@ export function mayHideRuns(outlines: readonly Outline[]): boolean {
   const hasUnsent = outlines.some(({ received }) => received.some(({ senders }) => senders.size === 0));
   if (!hasLostLines && !hasUnsent) return false;
   if (hasLostLines && outlines.some(({ log }) => log.recorder?.mayHaveRivals)) return true;
+  if (hasUnrelatedNodes(outlines)) return true;
   return chainsOf(outlines).some((lives) => {
     const isFirstOfProcess = (i: number): boolean =>
       lives[i].outline.log.recorder !== lives[i - 1].outline.log.recorder;
@@ -33,6 +34,20 @@ export function mayHideRuns(outlines: readonly Outline[]): boolean {
       from >= 0 && i > from && isFirstOfProcess(i) && (outline.log.isResumed || isEmpty(start) || isLikeFirst(i))
     );
   });
+}
+
+/** Whether one file has nodes that receive messages, but that no chain of logged messages connects. */
+function hasUnrelatedNodes(outlines: readonly Outline[]): boolean {
+  const sets = new DisjointSets(outlines.map((one) => [one]));
+  for (const lives of chainsOf(outlines)) for (const { outline } of lives) sets.unite(lives[0].outline, outline);
+  const receivers = outlines.filter(({ log, received }) => log.recorder !== undefined && received.length > 0);
+  for (const one of receivers) {
+    for (const { senders: [sender = one] } of one.received) {
+      if (sets.of(one) !== sets.of(sender)) sets.unite(one, sender);
+    }
+  }
+  return [...groupBy(receivers, ({ log }) => groupOf(log)).values()]
+    .some((file) => file.some((one) => sets.of(one) !== sets.of(file[0])));
 }
 
 /** The sets of processes in each of which some process was always running, and no node ran twice at once. */
