@@ -79,15 +79,6 @@ export const TWO_NODES: Simulation = {
   limit: 120,
 };
 
-/** Heavy load while leaders are partitioned. */
-export const BUSY: Simulation = {
-  by: "simulator",
-  profile: "calm",
-  faults: { partitions: 30, freezes: 10, transfers: 10, crashes: 10, delayMs: [1, 20] },
-  plan: { seconds: 15, clients: 30, leaseReads: true, nodes: 3, electionMs: 1_000 },
-  limit: 120,
-};
-
 /** No clients, so that later writes cannot mask a lost message. */
 export const NO_CLIENTS: Simulation = {
   by: "simulator",
@@ -167,10 +158,16 @@ export const FAILED_TRANSFERS: Simulation = {
   by: "simulator",
   profile: "calm",
   plan: { seconds: 15, clients: 10, nodes: 3, electionMs: 500 },
-  events: [1, 2, 3, 1, 2, 3].flatMap((node, i): readonly PlannedEvent[] => [
-    { type: "partitions", at: 2_000 + 2_000 * i, mask: 1 << (node - 1), forMs: 250 },
-    { type: "transfers", at: 2_020 + 2_000 * i, to: node },
-  ]),
+  events: [1, 2, 3, 1, 2, 3].map((node, i) => ({ type: "failedTransfers", at: 2_000 + 2_000 * i, node, forMs: 250 })),
+  limit: 10,
+};
+
+/** Leaders that lose their quorum during a transfer, and so step down while they retry the writes that it has held up. */
+export const DEPOSED_IN_A_TRANSFER: Simulation = {
+  by: "simulator",
+  profile: "calm",
+  plan: { seconds: 15, clients: 10, nodes: 2, electionMs: 500 },
+  events: [1, 2, 1, 2].map((node, i) => ({ type: "failedTransfers", at: 2_000 + 3_000 * i, node, forMs: 1_500 })),
   limit: 10,
 };
 

@@ -199,7 +199,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "STALE",
     description: "Redis reads are answered from the local replica without confirming the leader.",
     detector: SCRIPTS,
-    caughtAt: 1,
+    caughtAt: 2,
     expected: ["Application"],
   },
   {

@@ -138,7 +138,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Granting a vote does not reset the election timer (Figure 2, Rules for Followers), which causes " +
       "needless elections. Seen in a TinyKV solution.",
     detector: NETWORK,
-    caughtAt: 1,
+    caughtAt: 7,
     expected: ["A vote restarts the election timer"],
   },
   {

@@ -3,8 +3,8 @@ import type { Mutant } from "../mutant.ts";
 import {
   A_LATE_ACKNOWLEDGEMENT,
   A_READ,
-  BUSY,
   DELAYED_WRITES,
+  DEPOSED_IN_A_TRANSFER,
   DISKS_BEHIND,
   MEMBERS,
   NETWORK,
@@ -59,8 +59,8 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "  void request;\n  return noEffects(node);",
     description: "A proposal is silently dropped while there is no leader, so its client never gets a response. " +
       "Seen in a TinyKV solution.",
-    detector: BUSY,
-    caughtAt: 14,
+    detector: DEPOSED_IN_A_TRANSFER,
+    caughtAt: 3,
     expected: ["Timely Answers"],
   },
   {
