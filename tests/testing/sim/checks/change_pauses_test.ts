@@ -62,10 +62,15 @@ releaseTest("only another injected fault excuses the pause of a membership chang
   }
 });
 
-/** Keeps transferring leadership for two seconds. That pauses writes, but the simulator does not know it as a fault. */
+/** Makes transfers fail for two seconds. That pauses writes, but the simulator does not know it as a fault. */
 const transfers: typeof proposals = (world) => {
   async function work(): Promise<void> {
     await world.sleep(2_900);
+    if (world instanceof World) {
+      world.network.setFilter((_from, _to, parcel) =>
+        world.clock.now() >= 4_900 || parcel.type !== "Message" || parcel.message.type !== "TimeoutNow"
+      );
+    }
     while (world.clock.now() < 4_900) {
       void world.leader?.raft?.transferLeadership(world.leader.id % 3 + 1);
       await world.sleep(1);
