@@ -18,7 +18,6 @@ import { COMPLETE_LOG_RULES } from "../../replay/checks/safety/rules.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
-import { isPeerType } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";
 import type { Output } from "../terminal/output.ts";
 import { type CheckedFiles, checkLogFiles } from "./check_log_files.ts";
@@ -26,12 +25,11 @@ import { HeapFull, heapGuard } from "./heap_limit.ts";
 import { describeInput, NotFound } from "./input.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
+import { adviceOn, GUIDE } from "./shrink_advice.ts";
 import { withTries } from "./shrink_progress.ts";
 
 /** A result that is still longer is left to `explain` and `view`. */
 const MAX_TOLD_LINES = 200;
-
-const GUIDE = "docs/guides/replay.md";
 
 /** Returns the output lines. */
 export function shrinkLog(
@@ -64,7 +62,7 @@ export function shrinkLog(
     const { report } = result;
     const lines = files.reduce((sum, file) => sum + file.lines.length, 0);
     const story = excerptBecause === null ? tell(result.findings) : quote(files);
-    const { test, text: advice } = adviceOn(target, files[0].name);
+    const { test, text: advice } = adviceOn(target, result.findings);
     const names = files.map(({ name }) => name);
     if (json) {
       const { hints, violations } = report;
@@ -113,7 +111,7 @@ function chooseTarget(logs: readonly Findings[]): Target {
     : ` Its other hints (${kinds.join(", ")}) prove no bug, and explain describes them.`;
   throw new NotFound(
     `There is nothing to shrink: replay finds no violation and no hint about the host.${others} ` +
-      `If your host has thrown an error, test it with the whole log (${GUIDE}). ` +
+      `If your host has thrown an error, test its storage with checkStorage, and a handwritten host with rerun and the whole log (${GUIDE}). ` +
       "To keep a property of your own, pass it with --check.",
   );
 }
@@ -200,62 +198,4 @@ function describeEvents(events: readonly RunEvent[]): string | null {
   return `node ${id} ${verb} as a ${roleInWords(role)} in term ${term}, with ${voted}, last entry ${
     position(log.last)
   }, commit ${commit} and ${members}`;
-}
-
-// ---- The next step ----
-
-interface Advice {
-  /** What can test the fix: the shrunk log, `fuzzRaft`, or nothing, because the code need not change. */
-  readonly test: "log" | "fuzz" | "none";
-  readonly text: string;
-}
-
-function adviceOn({ findings, group, hint }: Target, file: string): Advice {
-  if (!findings.log.native?.isRecorded) {
-    const text = "Next: a log cannot be fed to this implementation. To test a fix, run it under fuzzRaft or fuzz " +
-      "(docs/guides/fuzz.md).";
-    return { test: "fuzz", text };
-  }
-  const fuzz = (why: string): Advice => ({
-    test: "fuzz",
-    text: `Next: ${why} To test a fix, run your host under fuzzRaft with exerciseSnapshots: true, as ` +
-      `docs/examples/host/fuzz.ts does (${GUIDE}).`,
-  });
-  if (hint === null) {
-    return fuzz("no line of the log shows the host's mistake, so a test that feeds the log cannot either.");
-  }
-  const { mistake } = hint.finding;
-  const logTest = `feed ${file} to your host with a copy of docs/examples/host/log_test.ts (${GUIDE}).`;
-  switch (mistake.kind) {
-    case "restarts-empty":
-      return {
-        test: "none",
-        text:
-          `Next: if node ${mistake.node} had lost its disk, this is an operator's mistake and needs no test: such a ` +
-          `node must get a new id. If its disk was intact, ${logTest}`,
-      };
-    case "start-with-other-members":
-      return {
-        test: "none",
-        text: "Next: this is an operator's mistake, and needs no test. Give every node the same list of first voters.",
-      };
-    case "constant-random":
-    case "no-ticks-while-busy":
-    case "no-ticks-for-long":
-    case "no-ticks-while-leaderless":
-      return fuzz("a test that feeds the log would repeat its ticks, whatever your timer does.");
-    case "objection":
-      if (mistake.input === "Tick") {
-        return fuzz("a test that feeds the log would repeat its ticks, whatever your timer does.");
-      }
-      if (isPeerType(mistake.input)) return fuzz("the log shows the damage, but not the step that has caused it.");
-  }
-  const start = group.events.filter(({ node }) => node === mistake.node).find(({ happened }) => "state" in happened);
-  if (start !== undefined && "state" in start.happened && !isEmpty(start.happened.state)) {
-    return fuzz(`the log lacks the first start of node ${mistake.node}, from which a test would rebuild its disk.`);
-  }
-  const sends = hint.kind === "host-rule-3"
-    ? " If the mistake follows a failed send, let that send fail in the test too."
-    : "";
-  return { test: "log", text: `Next: ${logTest} That test fails until the host is fixed.${sends}` };
 }

@@ -19,6 +19,7 @@ import type { Node } from "./native/node.ts";
 import { citedLines, collectFindings, type Findings, type Note } from "./findings.ts";
 import { type LogReport, reportOf } from "./report.ts";
 import { describeWrittenOrder } from "./written_order.ts";
+import { withShortState } from "./quote_state.ts";
 import type { ParsedFile } from "./parse_log.ts";
 import { describeLookalikes, describeLosses, describeReading } from "./reading_notes.ts";
 import type { Passes, SavedLog } from "./saved/saved_log.ts";
@@ -236,7 +237,7 @@ function* readExcerpts(
     yield* logOf(file).read(({ interruption, line, prefix, text }) => {
       if (interruption !== undefined || !wanted.has(line)) return true;
       for (const { number } of wanted.get(line) ?? []) {
-        excerpts.set(number, detached(prefix + text.slice(0, MAX_QUOTED_CHARS)));
+        excerpts.set(number, detached(prefix + withShortState(text).slice(0, MAX_QUOTED_CHARS)));
       }
       wanted.delete(line);
       return wanted.size > 0;

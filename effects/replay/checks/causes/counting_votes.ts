@@ -37,6 +37,8 @@ interface Election {
   /** What it last did on its own initiative in an earlier term, since its start. */
   readonly earlierRole: "leader" | "candidate" | null;
   readonly miscounts: readonly Miscount[];
+  /** The votes for each of its earlier campaigns in whose term it did not lead. */
+  readonly unusedVotes: readonly (readonly Response[])[];
 }
 
 /** A mistake in counting, and the responses that it would add to the tally. */
@@ -69,11 +71,20 @@ export function causesOfElection(history: History, node: NodeId, term: number, q
   const wouldWin = (tally: Miscount["tally"], needed: number): boolean =>
     tally !== undefined && lost.some((responses) => tally(responses) >= needed);
 
+  // A candidate that awaits all responses, as with `Promise.all`, counts a timely vote after its term has ended.
+  const unusedMajorityIn = ({ unusedVotes }: Election): readonly Response[] =>
+    unusedVotes.findLast((grants) => tallyOf(grants) >= (quorum ?? Infinity)) ?? [];
+  const isDeferred = wonEarly.every((one) => unusedMajorityIn(one).length > 0);
+  const deferredProof = unusedMajorityIn(election).map(({ line, message }) => ({ line, note: describeVote(message) }));
+  const deferred = isDeferred ? [suspect("old-vote-counted", "possible", deferredProof)] : [];
+
   const counted = miscounts
     .filter(({ id, tally }) => wonEarly.every((one) => explains(id, one)) && !wouldWin(tally, quorum ?? Infinity))
     .toSorted((a, b) => (b.responses.at(-1)?.at ?? 0) - (a.responses.at(-1)?.at ?? 0))
     .map(({ id, note, responses }) => {
-      const isOnlyReading = id === "old-vote-counted" ? news === undefined : hasAllSends && !isFirstResponse;
+      const isOnlyReading = id === "old-vote-counted"
+        ? news === undefined
+        : hasAllSends && !isFirstResponse && !isDeferred;
       const isProven = isOnlyReading && trigger !== undefined && responses.includes(trigger);
       const proof = responses.slice(-missingIn(election)).map(({ line, message }) => ({ line, note: note(message) }));
       return suspect(id, isProven ? "proven" : "possible", proof);
@@ -86,6 +97,7 @@ export function causesOfElection(history: History, node: NodeId, term: number, q
     const isStillLeader = earlierRole === "leader" && trigger === undefined;
     return [
       suspectAt("deposed-leader-continues", isStillLeader ? news : undefined, learns),
+      ...deferred,
       ...counted,
       suspectAt("candidate-keeps-role", earlierRole === "candidate" ? news : undefined, learns),
       // Its vote requests may all have been lost.
@@ -95,6 +107,7 @@ export function causesOfElection(history: History, node: NodeId, term: number, q
   const isQuorumRight = wouldWin((some) => votes === 1 ? some.length : tallyOf(some.filter(isGranted)), votes);
   return [
     suspect("deposed-leader-continues", !showsCampaign && !hasAllDeliveries && earlierRole === "leader"),
+    ...deferred,
     // Every election of such a Raft has pre-votes, so they point at nothing.
     ...counted.filter(({ id }) => id !== "pre-vote-counted"),
     suspect("vote-quorum-too-small", !isQuorumRight),
@@ -120,11 +133,10 @@ function electionOf(history: History, node: NodeId, term: number): Election {
   const news = showsCampaign ? undefined : received.find(({ message }) => message.term >= term && hasRealTerm(message));
   const old = responses.filter((one) => isGranted(one) && one.message.term < term);
   const late = old.filter(({ at }) => at > (news?.at ?? campaign.after) || !history.knows.hasExactArrivals);
-  const oldVote: Miscount["note"] = ({ from, term }) => `node ${node} gets the vote of node ${from} for term ${term}`;
   const miscounts: readonly Miscount[] = [{
     id: "old-vote-counted",
     responses: late,
-    note: oldVote,
+    note: describeVote,
     needsOne: news !== undefined || late.some((one) => one === trigger),
   }, {
     id: "duplicate-vote-counted",
@@ -145,10 +157,16 @@ function electionOf(history: History, node: NodeId, term: number): Election {
   }, {
     id: "tally-not-reset",
     responses: news === undefined ? old.filter(({ at }) => at <= campaign.by) : [],
-    note: oldVote,
+    note: describeVote,
   }];
   const isFirstResponse = current.at(0) === trigger;
-  return { votes: tallyOf(grants), trigger, isFirstResponse, news, showsCampaign, earlierRole, miscounts };
+  const unusedVotes = [...groupBy(old, ({ message }) => message.term).values()].slice(-MAX_ELECTIONS)
+    .filter(([{ message }]) => history.firstAsLeader(node, message.term) === undefined);
+  return { votes: tallyOf(grants), trigger, isFirstResponse, news, showsCampaign, earlierRole, miscounts, unusedVotes };
+}
+
+function describeVote({ from, term, to }: Response["message"]): string {
+  return `node ${to} gets the vote of node ${from} for term ${term}`;
 }
 
 /** A faulty run has many violations, and each asks for the same elections. */

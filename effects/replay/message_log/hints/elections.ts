@@ -16,6 +16,8 @@ interface Voter {
   sent: number;
   delivered: number;
   failed: number;
+  /** The requests that were still open after the last answer. */
+  overdue: number;
   /** The line that best shows the unanswered request. */
   requestLine: number;
   answer: {
@@ -48,6 +50,10 @@ interface Candidacy {
   /** The peers whose votes made its latest majority, with their lines, and the most votes of peers in any majority. */
   winningVotes: readonly (readonly [voter: NodeId, line: number])[];
   maxVotes: number;
+  /** The highest term that the node is known to have asked for, with pre-votes too. */
+  askedTerm: number;
+  /** The answers that arrived after it had begun another campaign, with the line and the round of the latest. */
+  late: { readonly count: number; readonly line: number; readonly round: number };
   /** Whether the node went back to being a follower. */
   hasYielded: boolean;
   /** Whether its last campaign ended the outage. */
@@ -68,6 +74,8 @@ interface Outage {
 
 /** A voter's timer expires within a few of another node's campaigns, unless their requests reset it. */
 const MIN_ROUNDS_WITHOUT_RIVAL = 5;
+
+const MIN_LATE_ANSWERS = 6;
 
 export function electionFinder(group: LogGroup): Finder {
   const elections = new Elections(group);
@@ -126,6 +134,7 @@ class Elections {
     if (voters.length > 0) this.#voters = voters;
     if (reign !== null) this.#takeLeader(reign, event);
     if (campaign !== null) this.#takeCampaign(campaign, line);
+    if (vote?.isDelivered) this.#noteLateness(vote, event);
     if (vote !== null) this.#takeVote(vote, line);
     const candidacy = this.outage.candidacies.get(node);
     if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
@@ -178,6 +187,19 @@ class Elections {
     const voter = this.#voter(candidacy, request.to);
     voter[request.isDelivered ? "delivered" : "sent"]++;
     if (request.isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
+  }
+
+  #noteLateness(vote: Vote, event: LogEvent): void {
+    const [candidacy, message] = [this.outage.candidacies.get(vote.candidate), messageOf(event)];
+    if (candidacy === undefined || message === null || !("term" in message)) return;
+    // In a recorded log, a node's vote for itself shows when each campaign begins.
+    if (vote.voter === vote.candidate) return void (candidacy.askedTerm = message.term);
+    const voter = this.#voter(candidacy, vote.voter);
+    const isOverdue = voter.delivered === 0 && voter.overdue > 0;
+    voter.overdue = Math.max(0, (voter.delivered || voter.overdue) - 1);
+    if (isOverdue || (vote.verdict === "granted" && message.term < candidacy.askedTerm)) {
+      candidacy.late = { count: candidacy.late.count + 1, line: event.line, round: candidacy.rounds };
+    }
   }
 
   #takeVote(vote: Vote, line: number): void {
@@ -239,6 +261,8 @@ class Elections {
       wonPreVotes: new Set(),
       winningVotes: [],
       maxVotes: 0,
+      askedTerm: 0,
+      late: { count: 0, line: 0, round: 0 },
       hasYielded: false,
       hasWon: false,
     }));
@@ -262,7 +286,7 @@ class Elections {
   }
 
   #voter({ voters }: Candidacy, id: NodeId): Voter {
-    return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, requestLine: 0, answer: null }));
+    return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, overdue: 0, requestLine: 0, answer: null }));
   }
 
   diagnose(outage: Outage): readonly FoundHint[] {
@@ -273,14 +297,34 @@ class Elections {
     const losing = [...outage.candidacies.values()]
       .filter((one) => isLeaderless(one) && (isDefaultLog(group) || !group.played.has(one.node)))
       .sort((a, b) => b.rounds - a.rounds);
+    // Late answers would otherwise look like missing ones, or like votes that are not counted.
+    const late = losing.flatMap((candidacy) => this.#lateAnswers(candidacy)).slice(0, 1);
     const hints = [
-      ...losing.flatMap((candidacy) => this.#unclaimedWin(candidacy)).slice(0, 1),
+      ...late.length > 0 ? late : losing.flatMap((candidacy) => this.#unclaimedWin(candidacy)).slice(0, 1),
       ...losing.length > 0 ? this.#splitVotes(outage) : [],
     ];
     if (hints.length === 0) hints.push(...losing.flatMap((candidacy) => this.#lostCampaigns(candidacy, outage)));
     if (hints.length > 0 || outage.stepDown === null || outage.endLine > 0) return hints.slice(0, 2);
     const { line, node } = outage.stepDown;
     return [{ facts: { kind: "quorum-lost", leader: node }, quotes: [[line, "it steps down"]] }];
+  }
+
+  #lateAnswers({ firstLine, late, node, rounds }: Candidacy): readonly FoundHint[] {
+    const isLasting = late.count >= Math.max(MIN_LATE_ANSWERS, rounds / 5) && late.round >= rounds * 2 / 3;
+    // Only the reducer's own logs have the exact order of arrivals.
+    if (!isLasting || this.#group.format !== "raftfold" || this.#group.lossless) return [];
+    const voters = { silent: [], deaf: [], refusals: [], isUnrivalled: false };
+    return [{
+      facts: {
+        kind: "lost-elections",
+        node,
+        campaigns: rounds,
+        hasSteppedDown: false,
+        ...voters,
+        lateAnswers: late.count,
+      },
+      quotes: [[firstLine, "its first campaign"], [late.line, "a late answer"]],
+    }];
   }
 
   #unclaimedWin({ maxVotes, node, term, winningVotes, wonPreVotes, wonTerms }: Candidacy): readonly FoundHint[] {

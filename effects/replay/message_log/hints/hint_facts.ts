@@ -37,6 +37,8 @@ export interface LostCampaigns {
   refusals: readonly Refusal[];
   /** Whether the nodes that refuse have let several of its campaigns pass without starting one. */
   isUnrivalled: boolean;
+  /** If it loses because answers arrive after it has begun its next campaign, their number. */
+  lateAnswers?: number;
 }
 
 /** A follower rejects an append that it should accept. The kind says what it had accepted before. */
@@ -130,6 +132,8 @@ interface FactsByKind
     /** Whether they refuse vote requests meanwhile, and whether they leave all requests unanswered. */
     refusesVotes: boolean;
     isUnresponsive: boolean;
+    /** Whether a timer that each refused request resets would still have expired between two of them. */
+    hasLongGaps: boolean;
   };
   "split-votes": {
     terms: number;

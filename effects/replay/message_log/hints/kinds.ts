@@ -206,6 +206,11 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
     says: describeLostCampaigns,
     causes: [
       stated(
+        "timeout-below-latency",
+        "The election timeout is shorter than a round trip with its writes. Check that the timer does not tick too often, or raise the timeout.",
+        ({ lateAnswers }) => lateAnswers !== undefined,
+      ),
+      stated(
         "answers-not-logged",
         "This log does not show the answers. Replay it together with the logs of the other nodes.",
       ),
@@ -268,13 +273,15 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
       `but ${nodes.length === 1 ? "does" : "do"} not campaign`,
     causes: [
       possible("node-blocked", (facts) => facts.isUnresponsive),
-      possible("timer-reset-by-refusal", (facts) => facts.refusesVotes),
+      possible("timer-reset-by-refusal", (facts) => facts.refusesVotes && !facts.hasLongGaps),
       possible("timer-stopped-by-restart", ({ roles }) => roles.every((role) => role === "restarted")),
       possible("peers-not-restored", ({ roles }) => roles.every((role) => role === "restarted")),
       possible("follower-timer-stopped", ({ roles }) => roles.includes("follower")),
       possible("candidate-timer-stopped", ({ roles }) => roles.includes("candidate")),
       possible("timer-stopped-by-step-down", ({ roles }) => roles.includes("deposed") && !roles.includes("follower")),
       possible("no-heartbeats", ({ roles }) => roles.every((role) => role === "leader")),
+      // Each node may draw its timeouts from a range of its own.
+      possible("timer-reset-by-refusal", (facts) => facts.refusesVotes),
     ],
   },
   "split-votes": {
@@ -715,10 +722,11 @@ export function nodesIn({ nameOf }: Names, ...ids: readonly NodeId[]): string {
 }
 
 function describeLostCampaigns(facts: Named<LostCampaigns & { kind: HintKind }>, names: Names): string {
-  const { campaigns, deaf, hasSteppedDown, kind, node, refusals, silent } = facts;
+  const { campaigns, deaf, hasSteppedDown, kind, lateAnswers, node, refusals, silent } = facts;
   const clause = (ids: readonly NodeId[], one: string, several: string): readonly string[] =>
     ids.length === 0 ? [] : [`${nodesIn(names, ...ids)} ${ids.length === 1 ? one : several}`];
   const clauses = [
+    ...lateAnswers === undefined ? [] : [`${lateAnswers} answers arrive only after it has begun another campaign`],
     ...clause(silent, "does not answer", "do not answer"),
     ...clause(deaf, "receives its requests, but no answer arrives", "receive its requests, but no answer arrives"),
     ...refusals.slice(0, MAX_REFUSALS_SHOWN).map(({ reason, voter }) =>

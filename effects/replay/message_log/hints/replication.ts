@@ -68,6 +68,9 @@ class Follower {
   lastResponseLine = 0;
   /** The number of requests, minus that of responses. Merging can put a response before its request. */
   missingResponses = 0;
+  /** The responses since the last request, and the most so far. That many have been in flight at once. */
+  responsesInRow = 0;
+  maxResponsesInRow = 0;
   /** The leader's messages since the last response, and the heartbeats among them. */
   readonly unanswered = new Streak();
   readonly unansweredBeats = new Streak();
@@ -171,6 +174,7 @@ class Leader {
       const follower = this.#follower(from);
       if (term < this.term && follower.unanswered.count === 0) return;
       follower.missingResponses--;
+      follower.maxResponsesInRow = Math.max(follower.maxResponsesInRow, ++follower.responsesInRow);
       follower.unanswered.reset();
       follower.unansweredBeats.reset();
       follower.answeredBeats = type === "HeartbeatResponse" && follower.unansweredAppends.count > 0
@@ -214,6 +218,7 @@ class Leader {
   #takeRequest(message: Append | Heartbeat | InstallSnapshot, follower: Follower, line: number): void {
     this.#takeSend(message, follower, line);
     follower.missingResponses++;
+    follower.responsesInRow = 0;
     follower.unanswered.add(line);
     if (message.type === "Heartbeat") follower.unansweredBeats.add(line);
     this.#sendsHeartbeats ||= message.type === "Heartbeat";
@@ -395,7 +400,8 @@ class Leader {
     }
     // Appends come in bursts, so only heartbeats show that time passes.
     const { count } = this.#sendsHeartbeats ? follower.unansweredBeats : unanswered;
-    if (Math.min(count, follower.missingResponses) >= this.#min(3, 12)) {
+    const mayBeInFlight = !hasFailed(this.#group) && count <= 2 * follower.maxResponsesInRow;
+    if (Math.min(count, follower.missingResponses) >= this.#min(3, 12) && !mayBeInFlight) {
       return [{
         facts: { kind: "unanswered-requests", ...link, count: unanswered.count, answersHeartbeats: false },
         quotes: [[unanswered.first, "the first unanswered message"], [unanswered.last, "the last one"]],

@@ -231,8 +231,22 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   });
   const isUnresponsive = received.length >= MIN_REPEATS && received.every(({ response }) => response === null);
   const refusesVotes = received.length >= MIN_REPEATS && !isUnresponsive;
+  // Where timeouts vary, some wait for the next request is longer than the timeout that the previous one has started.
+  const hasLongGaps = !intervalsOf(campaignsIn(period)).every((own) => isRegular(own, run.cluster.settings.tickMs)) &&
+    nodes.some((node) => {
+      const times = received.filter(({ to }) => to === node).map(({ sentMs }) => sentMs);
+      return times.filter((at, i) => at - times[i - 1] > firstTimeoutOf(run)).length >= MIN_REPEATS;
+    });
   return {
-    facts: { kind: "no-campaign", nodes, ms: Math.round(endMs - startMs), roles, refusesVotes, isUnresponsive },
+    facts: {
+      kind: "no-campaign",
+      nodes,
+      ms: Math.round(endMs - startMs),
+      roles,
+      refusesVotes,
+      isUnresponsive,
+      hasLongGaps,
+    },
     quotes: [
       [lineOf(received.at(-1)?.response), "a refusal"],
       ...lastRequests.map((last, i) => [lineOf(last), `one of the last requests of node ${nodes[i]}`] as const),

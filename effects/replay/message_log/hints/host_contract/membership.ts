@@ -16,6 +16,8 @@ interface Life {
   /** Whether it is known which changes the node has applied. */
   isKnown: boolean;
   readonly isRestart: boolean;
+  /** False while it is empty and has taken no step. A header implies such a state for each voter, even if it starts in another. */
+  hasRun: boolean;
   /** The configuration from each index on, oldest first. */
   history: (Sighting & { readonly index: number })[];
   /** The changes that the host must apply, oldest first. */
@@ -34,11 +36,13 @@ export class Membership implements Watcher {
     number,
     { readonly id: NodeId; readonly before: ConfigurationIds; readonly after: Sighting }
   >();
-  #founder: (Sighting & { readonly id: NodeId }) | null = null;
+  /** The first voters with which each node has started. */
+  readonly #founders = new Map<NodeId, Sighting & { readonly id: NodeId }>();
 
   started(node: Node, line: number, isResumed: boolean): void {
     const { applied, commit, configuration: members, id, log } = node;
-    const previous = this.#lives.get(id);
+    const previous = this.#lives.get(id)?.hasRun ? this.#lives.get(id) : undefined;
+    if (previous === undefined) this.#founders.delete(id);
     const expected = isResumed || previous === undefined ? undefined : configurationAt(previous, applied);
     if (expected !== undefined && !hasSameMembers(expected.members, members)) {
       this.#findings.add(
@@ -47,7 +51,9 @@ export class Membership implements Watcher {
         [line, "the restart"],
       );
     } else if (!isResumed && applied === 0 && members.voters.length > 0) {
-      const founder = this.#founder ??= { id, members, line };
+      entryOf(this.#founders, id, () => ({ id, members, line }));
+      const founders = [...this.#founders.values()];
+      const founder = founders.find((one) => this.#lives.get(one.id)?.hasRun) ?? founders[0];
       if (!hasSameMembers(founder.members, members)) {
         this.#findings.add(
           { kind: "start-with-other-members", node: id, members, other: founder.id, expected: founder.members },
@@ -59,6 +65,7 @@ export class Membership implements Watcher {
     const life: Life = {
       isKnown: !isResumed,
       isRestart: previous !== undefined,
+      hasRun: previous !== undefined || node.term > 0 || log.lastIndex > 0,
       history: [{ index: applied, members, line }],
       pending: [],
       offered: applied,
@@ -71,7 +78,9 @@ export class Membership implements Watcher {
   stepped(step: HostStep): void {
     const { after, line, message, outbox } = step;
     const life = this.#lives.get(after.id);
-    if (life === undefined || !life.isKnown) return;
+    if (life === undefined) return;
+    life.hasRun = true;
+    if (!life.isKnown) return;
     if (message.type === "ApplyConfChange") this.#takeChange(life, step);
     const [skipped] = life.pending;
     if (message.type === "Applied" && skipped !== undefined && skipped.index <= message.index) {

@@ -24,7 +24,11 @@ interface Stored {
   readonly vote: Node["vote"];
   readonly commit: number;
   readonly lastIndex: number;
+  readonly writtenAt: WriteLines;
 }
+
+/** For each part of a node's state, the line whose write has last changed it, or else the line of the node's start. */
+type WriteLines = Readonly<Record<"commit" | "log" | "term" | "vote", number>>;
 
 /** A message that waits for a write. Its delivery shows that the host took the write for durable. */
 interface Proof {
@@ -48,6 +52,7 @@ class Life {
   readonly changed: EntryId | null;
   readonly misplaced: EntryId | null;
   latest: Stored;
+  writtenAt: WriteLines;
   /** The latest write that was reported to the node itself, and the later ones whose messages have reached peers. */
   ownProof: Proof;
   peerProofs: Proof[] = [];
@@ -66,6 +71,7 @@ class Life {
       ({ index, term }) => previous?.knows(index) === true && !previous.matches(index, term),
     );
     this.misplaced = firstEntry(log, ({ index, term }) => term < log.termAt(index - 1));
+    this.writtenAt = { commit: line, log: line, term: line, vote: line };
     this.latest = storedIn(this, node, line);
     this.ownProof = { stored: this.latest, line: 0, isAmbiguous: false };
   }
@@ -172,6 +178,13 @@ export class Restarts implements Watcher {
   }
 
   #takeWrite(life: Life, { entries, snapshot, sync, then }: Persist, before: Node, after: Node, line: number): void {
+    const { commit, log, term, vote } = life.writtenAt;
+    life.writtenAt = {
+      commit: after.commit === before.commit ? commit : line,
+      log: entries.length === 0 && O.isNone(snapshot) ? log : line,
+      term: after.term === before.term ? term : line,
+      vote: after.term === before.term && sameId(after.vote, before.vote) ? vote : line,
+    };
     if (sync) life.latest = storedIn(life, after, line);
     const kept = O.isSome(snapshot) ? before.commit : (entries.at(0)?.index ?? Infinity) - 1;
     if (kept < before.log.lastIndex) life.overwrites.push({ line, kept });
@@ -248,18 +261,18 @@ function firstEntry(log: Log, test: (entry: EntryId) => boolean): EntryId | null
 }
 
 function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): Stored {
-  return { life, line, term, vote, commit, lastIndex: log.lastIndex };
+  return { life, line, term, vote, commit, lastIndex: log.lastIndex, writtenAt: life.writtenAt };
 }
 
 function lossBetween(previous: Life, life: Life, { line: proofLine, stored: durable }: Proof): Finding | null {
   const { changed, isRepaired, isResumed, line, misplaced, start } = life;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
   const { commit, id: node, lastIndex, term, vote } = start;
-  const finding = (mistake: Observation): Finding => ({
+  const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => ({
     mistake,
     quotes: [
-      [durable.line, proofLine === 0 ? "the previous start" : "the outbox of this line has the write"],
-      [proofLine, "this message waited for the write"],
+      [writeLine, writeLine === previous.line ? "the previous start" : "the outbox of this line has the write"],
+      [writeLine === previous.line || writeLine > durable.line ? 0 : proofLine, "this message waited for the write"],
       [line, "the restart"],
     ],
   });
@@ -275,9 +288,11 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
   if (term === 0 && lastIndex === 0 && kept > 0) {
     return finding({ kind: "restarts-empty", node, term: durable.term, lastIndex: kept });
   }
-  if (term < durable.term) return finding({ kind: "term-lost", node, term, stored: durable.term });
+  if (term < durable.term) {
+    return finding({ kind: "term-lost", node, term, stored: durable.term }, durable.writtenAt.term);
+  }
   if (term === durable.term && O.isSome(durable.vote) && !sameId(vote, durable.vote)) {
-    return finding({ kind: "vote-lost", node, term, candidate: durable.vote.value });
+    return finding({ kind: "vote-lost", node, term, candidate: durable.vote.value }, durable.writtenAt.vote);
   }
   if (lastIndex < kept) {
     return finding({ kind: "entries-lost", node, lastIndex, stored: kept });
@@ -285,11 +300,13 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
   const isChangedFirst = changed !== null && changed.index <= Math.min(kept, misplaced?.index ?? Infinity);
   const revived = isChangedFirst ? changed : misplaced;
   if (revived !== null) {
-    return finding({ kind: "entry-revived", node, entry: revived });
+    const overwrites = previous.overwrites.filter(({ kept }) => kept < revived.index);
+    const overwrite = overwrites.findLast((one) => one.line <= durable.line) ?? overwrites.at(0);
+    return finding({ kind: "entry-revived", node, entry: revived }, overwrite?.line ?? previous.line);
   }
   // The commit index at a start may come from the state machine, which need not be durable.
   if (proofLine > 0 && commit < durable.commit && durable.commit > previous.start.commit) {
-    return finding({ kind: "commit-lost", node, commit, stored: durable.commit });
+    return finding({ kind: "commit-lost", node, commit, stored: durable.commit }, durable.writtenAt.commit);
   }
   return null;
 }

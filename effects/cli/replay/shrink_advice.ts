@@ -1,0 +1,87 @@
+// The last line of `shrink`: which test can show that the mistake in a log is fixed.
+import { eventsOfLog } from "../../replay/edit/run_events.ts";
+import type { Target } from "../../replay/edit/target.ts";
+import type { Findings } from "../../replay/message_log/findings.ts";
+import type { Observation } from "../../replay/message_log/hints/host_contract/mistake_facts.ts";
+import { isPeerType } from "../../runtime/wire/message_table.ts";
+import { listInWords } from "../../runtime/words.ts";
+
+export const GUIDE = "docs/guides/replay.md";
+
+interface Advice {
+  /** What can test a fix of the host: the shrunk log, `fuzzRaft`, or nothing, because the code need not change. */
+  readonly test: "log" | "fuzz" | "none";
+  readonly text: string;
+}
+
+/** The mistakes in which a node restarts with other data than it had written. */
+const OF_STORED_DATA: readonly Observation["kind"][] = [
+  "term-lost",
+  "vote-lost",
+  "entries-lost",
+  "acknowledged-entries-lost",
+  "entry-revived",
+  "commit-lost",
+  "restart-with-other-members",
+];
+
+const OF_THE_TIMER: readonly Observation["kind"][] = [
+  "constant-random",
+  "no-ticks-while-busy",
+  "no-ticks-for-long",
+  "no-ticks-while-leaderless",
+];
+
+const CHECK_STORAGE = "test your storage with checkStorage from /host";
+
+/** `shrunk` has the findings of the result. */
+export function adviceOn({ findings: { log }, hint }: Target, shrunk: Findings): Advice {
+  if (!log.native?.isRecorded) {
+    const storage = log.format === "raftfold" ? ` If a node has restarted, also ${CHECK_STORAGE}.` : "";
+    const text = "Next: a log cannot be fed to this implementation. To test a fix, run it under fuzzRaft or fuzz " +
+      `(docs/guides/fuzz.md).${storage}`;
+    return { test: "fuzz", text };
+  }
+  const mistake = hint?.finding.mistake;
+  if (mistake?.kind === "start-with-other-members") {
+    const text =
+      "Next: this is an operator's mistake, and needs no test. Give every node the same list of first voters.";
+    return { test: "none", text };
+  }
+  const states = shrunk.story.groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")])
+    .filter((event) => "state" in event);
+  const lacksStart = states.some(({ state, type }) => type === "start" && state.id === mistake?.node && state.term > 0);
+  const obstacle = whyNoRerun(mistake, lacksStart);
+  const test = obstacle === null ? "log" : "fuzz";
+  const { files } = shrunk.story.joining;
+  const hostTest = obstacle === null
+    ? `feed ${files.length > 1 ? "the concatenation of " : ""}${listInWords(files)} to your host with rerun from /sim`
+    : `run your host under fuzzRaft with exerciseSnapshots: true, because ${obstacle}`;
+  const bothTests = `${CHECK_STORAGE}. If that passes, make sure that a write is durable before it resolves. ` +
+    `If you do not use startHost, also ${hostTest} (${GUIDE}).`;
+  if (mistake?.kind === "restarts-empty") {
+    const text =
+      `Next: if node ${mistake.node} had lost its disk, this is an operator's mistake and needs no test: such a ` +
+      `node must get a new id. If its disk was intact, ${bothTests}`;
+    return { test: "none", text };
+  }
+  if (mistake !== undefined && OF_STORED_DATA.includes(mistake.kind)) return { test, text: `Next: ${bothTests}` };
+  const sends = test === "log" && hint?.kind === "host-rule-3"
+    ? " If the mistake follows a failed send, let that send fail in the test too."
+    : "";
+  const storage = states.some(({ state, type }) => type === "restart" || (type === "start" && state.term > 0))
+    ? ` A node may have restarted with wrong data, so also ${CHECK_STORAGE}.`
+    : "";
+  return { test, text: `Next: ${hostTest} (${GUIDE}).${sends}${storage}` };
+}
+
+/** A clause. Null if `rerun` can repeat the mistake. */
+function whyNoRerun(mistake: Observation | undefined, lacksStart: boolean): string | null {
+  if (mistake === undefined) return "no line of the log shows the host's mistake";
+  const input = mistake.kind === "objection" ? mistake.input : null;
+  if (input === "Tick" || OF_THE_TIMER.includes(mistake.kind)) {
+    return "a test that feeds the log would repeat its ticks, whatever your timer does";
+  }
+  if (input !== null && isPeerType(input)) return "the log shows the damage, but not the step that has caused it";
+  return lacksStart ? `the log lacks the first start of node ${mistake.node}, which rerun needs` : null;
+}
