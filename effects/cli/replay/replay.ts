@@ -292,7 +292,9 @@ function replayLogs(
         );
       } else {
         // The totals count the reducer's steps, which say nothing about another implementation.
-        const totals = logs.some(({ report }) => report.isIllustration) ? [] : describeSummary(total, seconds);
+        const totals = logs.some(({ report }) => report.isIllustration)
+          ? []
+          : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
         const joining = describeJoining(logs.map(({ joining }) => joining));
         for (const line of [...joining, ...logs.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
       }
@@ -361,7 +363,25 @@ async function foldFiles(
   });
 }
 
-function formatLog({ isRecorded, name, nodes, receivers, report, story }: FoldedLog): readonly string[] {
+/** A recorded run that has not failed lists its notes only up to this number, so that its report fits on a screen. */
+const MAX_LISTED_NOTES = 12;
+
+function isBrief({ isRecorded, report, story: { events, ignored } }: FoldedLog): boolean {
+  return isRecorded && report.verdict !== "failed" && events.count + ignored.count > MAX_LISTED_NOTES;
+}
+
+function countNotes({ counts: { ignored: types, jumps, restarts }, ignored }: LogSummary): string {
+  const byType = [...types].sort(([, a], [, b]) => b - a).map(([type, count]) => `${formatNumber(count)} ${type}`);
+  const counts = [
+    many(restarts, "restart"),
+    ...jumps > 0 ? [`${many(jumps, "jump")} to another state`] : [],
+    many(ignored.count, "ignored message") + (byType.length > 0 ? ` (${byType.join(", ")})` : ""),
+  ];
+  return `  ${listInWords(counts)}. explain and replay --json have the details.`;
+}
+
+function formatLog(log: FoldedLog): readonly string[] {
+  const { isRecorded, name, nodes, receivers, report, story } = log;
   const warnings = describeSkippedRules(report).map((text) => `Partial check. ${text}`);
   const verdict = linesOfSentences(describeReport(report)).slice(warnings.length).map((line) => `  ${line}`);
   if (report.isIllustration) {
@@ -370,7 +390,8 @@ function formatLog({ isRecorded, name, nodes, receivers, report, story }: Folded
   return [
     ...warnings,
     `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
-    ...[story.events, story.ignored, story.objections].flatMap((sample) => describeSample(sample, name)),
+    ...isBrief(log) ? [countNotes(story)] : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
+    ...describeSample(story.objections, name),
     ...isRecorded ? [] : describeFold(story),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
     ...verdict,
@@ -434,7 +455,7 @@ function describeReplayResult({ cuts, name, summary, differences }: ReplayResult
 }
 
 /** The table of statistics. */
-function describeSummary(summary: RunSummary, seconds: number): readonly string[] {
+function describeSummary(summary: RunSummary, seconds: number, rowsOf = reasonRows): readonly string[] {
   const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
   const rate = Math.round(summary.steps / Math.max(seconds, 0.001));
   return formatTable([
@@ -442,8 +463,8 @@ function describeSummary(summary: RunSummary, seconds: number): readonly string[
     ["steps", `${formatNumber(summary.steps)} in ${seconds.toFixed(1)} s: ${formatNumber(rate)} a second`],
     ["terms", Number.isFinite(firstTerm) ? `${formatNumber(firstTerm)} to ${formatNumber(lastTerm)}` : "none"],
     ["elections", `${formatNumber(summary.elected)} won`],
-    ...reasonRows("campaigns because of", campaigns),
-    ...reasonRows("became follower because of", followings),
+    ...rowsOf("campaigns because of", campaigns),
+    ...rowsOf("became follower because of", followings),
     ["commits", `${many(summary.committed, "entry", "entries")}, counted on every node`],
     ["configurations", `${many(summary.configurations, "change")} applied, counted on every node`],
     [
@@ -556,6 +577,10 @@ function formatTable(rows: readonly Row[]): readonly string[] {
 function reasonRows(title: string, counts: ReadonlyMap<string, number>): readonly Row[] {
   const sorted = [...counts].sort(([, a], [, b]) => b - a);
   return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${formatNumber(count)}`]);
+}
+
+function reasonsInOneRow(title: string, counts: ReadonlyMap<string, number>): readonly Row[] {
+  return counts.size === 0 ? [] : [[title, reasonRows(title, counts).map(([, text]) => text).join(", ")]];
 }
 
 /** Formats a number with thousands separators. */

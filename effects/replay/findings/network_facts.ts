@@ -90,8 +90,7 @@ function* lossFacts(
   );
   for (const group of groupNearby(intersect(silences, bothUp), THRESHOLDS.recoveryTimeouts * timeoutMs)) {
     const span = enclosingSpan(group);
-    const messages = delaysOf(link, span);
-    const lost = messages.filter(Number.isNaN).length;
+    const lost = delaysOf(link, span).filter(Number.isNaN).length;
     // The last messages may have been queued when the recordings ended. Only a later, timely arrival proves a loss.
     const isAtEnd = span.from > whole.to - timeoutMs / 2 ||
       !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
@@ -99,7 +98,14 @@ function* lossFacts(
     if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
       yield* cutFacts(link, group, cluster);
     } else if (lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages && !isAtEnd) {
-      yield fact({ type: "LostMessages", ...waysOf(link), lost, of: messages.length }, span);
+      // A silence in which messages were only late, as at the edge of a pause, does not date the loss.
+      const losses = group.filter((silence) => delaysOf(link, silence).some(Number.isNaN));
+      const lossy = losses.length > 0 ? enclosingSpan(losses) : span;
+      const sent = delaysOf(link, lossy);
+      yield fact(
+        { type: "LostMessages", ...waysOf(link), lost: sent.filter(Number.isNaN).length, of: sent.length },
+        lossy,
+      );
     }
   }
 }

@@ -1,6 +1,7 @@
 // Gathers what the diagnosis needs to know about a timeline.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupNearby, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
+import { DEMOTION } from "../../runtime/findings/move_reasons.ts";
 import { forEachSent } from "../common/message_origin.ts";
 import { leaderAt, type LeaderChange, leadersOf } from "../timeline/index/leaders.ts";
 import { SHUTDOWN_MS, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
@@ -33,7 +34,9 @@ export function indexCluster(timeline: Timeline): RecordedCluster {
     to: groupNearby(ends, SHUTDOWN_MS).at(-1)?.[0].to ?? NaN,
   };
   const timeoutMs = Math.max(1, maxOf(all, ({ run, tickMs }) => (tickMs || 1) * run.state.options.electionTick));
-  const elections = leaders.filter((leader) => leader.before !== null && leader.at <= span.to);
+  const elections = leaders.filter((leader) => leader.before !== null && leader.at <= span.to).map((one) =>
+    withRemoval(timeline, one)
+  );
   return {
     timeline,
     steps: evidenceIn(timeline),
@@ -44,6 +47,17 @@ export function indexCluster(timeline: Timeline): RecordedCluster {
     crashPrecisionMs: 2 * Math.max(1, maxOf(all, ({ tickMs }) => tickMs || 1)),
     span,
   };
+}
+
+/** A host without transfers records no reason for replacing a leader that is no longer a voter. Its last state shows it. */
+function withRemoval(timeline: Timeline, election: LeaderChange): LeaderChange {
+  const previous = leadersOf(timeline).leaderships.findLast(({ term }) => term < election.term);
+  if (election.moveReason !== undefined || previous?.node !== election.before) return election;
+  const { configuration: { members, voters, votersOutgoing }, id } = timeline.after(
+    previous.until?.step ?? previous.run.last,
+  );
+  if (voters.includes(id) || votersOutgoing.includes(id)) return election;
+  return { ...election, moveReason: members.includes(id) ? DEMOTION : "Removal" };
 }
 
 /** Returns the timeline's precomputed data, or computes it by replaying every step. */

@@ -68,6 +68,8 @@ const MAX_EVENTS_PER_END = 25;
 
 export class LogSummary {
   readonly summary: RunSummary = emptySummary();
+  /** How often each kind of note occurs that `summary` does not count. `ignored` counts by the type of the message. */
+  readonly counts = { restarts: 0, jumps: 0, ignored: new Map<string, number>() };
   readonly #stepped = new Map<NodeId, Node>();
   readonly #joined: LogLines | null;
   readonly #events = new EventSampler();
@@ -118,6 +120,7 @@ export class LogSummary {
     if (!("state" in happened) || happened.isInferred) return;
     const kind = kindOfState(this.#stepped.get(node), happened);
     if (kind === "restart" || kind === "jump") {
+      this.counts[kind === "restart" ? "restarts" : "jumps"]++;
       const verb = kind === "restart" ? "restarts" : "continues in another state,";
       const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
       this.#flushCommits();
@@ -141,7 +144,10 @@ export class LogSummary {
       if (isExact || effect.type === "RoleChanged") this.#noteEffect(effect, message, { line, node: after.id });
     }
     const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
-    if (why !== null) this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
+    if (why !== null) {
+      this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
+      this.counts.ignored.set(message.type, (this.counts.ignored.get(message.type) ?? 0) + 1);
+    }
     if (after.commit === before.commit) return;
     const commit = this.#commits.get(after.id);
     const [first, last] = [before.commit + 1, after.commit];

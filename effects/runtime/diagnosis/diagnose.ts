@@ -350,24 +350,32 @@ interface Incident extends TimedCause {
 type Group = TimedCause & Pick<Incident, "parts">;
 
 function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs, end }: Evidence): readonly Incident[] {
-  const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
-    .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
-  // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
-  const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause, parts }));
   const isNear = (a: number, b: number, withinMs = THRESHOLDS.recoveryTimeouts * timeoutMs): boolean =>
     a === b || Math.abs(a - b) <= withinMs;
+  // Nodes that crash together, as in a power failure, are one subject. A crash of one of them alone is another.
+  const crashes = facts.filter(({ cause }) => cause.type === "Crashed");
+  const together = groupBy(
+    crashes,
+    (a) => crashes.find((b) => isNear(a.from, b.from, crashPrecisionMs) && isNear(a.to, b.to, crashPrecisionMs)),
+  );
+  const crashSubjects = new Map([...together.values()].flatMap((parts) => {
+    const nodes = sorted(parts.flatMap(({ cause }) => nodesOf(cause)));
+    return parts.map((part) => [part, `Crashed ${nodes}`] as const);
+  }));
+  const groups = [...groupBy(facts, (one) => crashSubjects.get(one) ?? subjectOf(one.cause)).values()]
+    .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
+  // Faults of several links are one incident only if they coincide, as in a partition.
+  const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause, parts }));
   // A link that failed after another, or recovered long before it, had an outage of its own.
   const worksDuring = (a: Group, b: Group): boolean =>
     hasWorked(a.parts, { from: b.from + MIN_WORKING_MS, to: a.from + MIN_WORKING_MS }) ||
     hasWorked(a.parts, { from: a.to, to: b.to - timeoutMs });
   const coincide = (a: Group, b: Group): boolean =>
-    a.cause.type === "Crashed"
-      ? isNear(a.from, b.from, crashPrecisionMs) && isNear(a.to, b.to, crashPrecisionMs)
-      : isNear(a.from, b.from) && !worksDuring(a, b) && !worksDuring(b, a) &&
-        (Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true);
+    isNear(a.from, b.from) && !worksDuring(a, b) && !worksDuring(b, a) &&
+    (Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true);
   const simultaneous = groupBy(groups.keys(), (i) => {
     const { cause } = spans[i];
-    if (!("senders" in cause) && cause.type !== "Crashed") return i;
+    if (!("senders" in cause)) return i;
     return spans.findIndex((other) => other.cause.type === cause.type && coincide(other, spans[i]));
   });
   return [...simultaneous.values()].flatMap((indexes) => byLinks(indexes.flatMap((i) => groups[i]))).map((parts) => {

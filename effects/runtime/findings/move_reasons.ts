@@ -33,9 +33,13 @@ export const WHY_MOVED: Readonly<Record<MoveReason, string>> = {
   SnapshotOutrun: "it makes snapshots too slowly for a member to catch up",
 };
 
+/** No node sends this reason. `explain` reads it from the state of a leader that has become a learner. */
+export const DEMOTION = "Demotion";
+
 /** Quotes a recorded reason. One that only a later release knows is shown by its name. */
 export function quoteReason(reason: string): string {
-  return JSON.stringify(Object.entries(WHY_MOVED).find(([name]) => name === reason)?.[1] ?? reason);
+  const reasons = { ...WHY_MOVED, [DEMOTION]: "it is no longer a voter" };
+  return JSON.stringify(Object.entries(reasons).find(([name]) => name === reason)?.[1] ?? reason);
 }
 
 /** Says why `node` has become the leader. */

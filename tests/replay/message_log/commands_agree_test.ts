@@ -20,6 +20,7 @@ import {
   storm,
   TICK_MS,
   TimedCluster,
+  type TimedOptions,
 } from "./timed_runs.ts";
 
 const seeds = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1);
@@ -280,3 +281,68 @@ landingTest(
     assertGreater(cuts, 0);
   },
 );
+
+// ---- Single incidents ----
+
+async function startedCluster(seed: number, options: TimedOptions = {}): Promise<TimedCluster> {
+  const cluster = new TimedCluster(seed, options);
+  for (const id of [1, 2, 3]) cluster.start(id);
+  await cluster.work(4_000);
+  return cluster;
+}
+
+async function agreedFindings({ filePerNode }: TimedCluster, seed: number): Promise<readonly Finding[]> {
+  assertEquals(await assertAgreement(filePerNode, `seed ${seed}`), false);
+  return findingsOf(right(await openTimeline([saved(filePerNode)])));
+}
+
+releaseTest("an incident: all nodes crash, and one of them also crashes alone", async () => {
+  for (const seed of seeds(times(12, 1))) {
+    const cluster = await startedCluster(seed);
+    const outages = seed % 2 === 1 ? [[1, 2, 3], [1 + seed % 3]] : [[1 + seed % 3], [1, 2, 3]];
+    for (const ids of outages) {
+      for (const id of ids) cluster.crash(id);
+      await cluster.work(2_000);
+      for (const id of ids) cluster.start(id);
+      await cluster.work(5_000);
+    }
+    const findings = (await agreedFindings(cluster, seed)).toSorted((a, b) => a.from - b.from);
+    assertEquals(
+      findings.map(({ cause }) => stoppedNodesIn(cause).toSorted()).filter(({ length }) => length > 0),
+      outages,
+    );
+    const { out } = await run("replay", saved(cluster.filePerNode));
+    assertStringIncludes(out, "4 restarts");
+    assert(out.trimEnd().split("\n").length <= 24, `a passing report must fit on a screen:\n${out}`);
+  }
+});
+
+releaseTest("an incident: the leader is removed or demoted", async () => {
+  for (const seed of seeds(times(12, 2))) {
+    const cluster = await startedCluster(seed);
+    cluster.change(seed % 2 === 0 ? "removeNode" : "addLearnerNode", cluster.leader!.node.id);
+    await cluster.work(4_500);
+    const reasons = (await agreedFindings(cluster, seed)).map(({ cause }) =>
+      "moveReason" in cause ? cause.moveReason : cause
+    );
+    assertEquals(reasons, [seed % 2 === 0 ? "Removal" : "Demotion"], `seed ${seed}`);
+  }
+});
+
+releaseTest("an incident: messages are lost soon after a pause", async () => {
+  let count = 0;
+  for (const seed of seeds(times(12, 3))) {
+    const network = { loss: 0 };
+    const cluster = await startedCluster(seed, network);
+    cluster.pause(1 + seed % 3, 1_500);
+    await cluster.work(3_000);
+    const began = cluster.now;
+    for (network.loss of [0.3, 0]) await cluster.work(4_000);
+    for (const { cause, from } of await agreedFindings(cluster, seed)) {
+      if (cause.type !== "LostMessages") continue;
+      assertGreater(from, began - TOLERANCE_MS, `seed ${seed}`);
+      count++;
+    }
+  }
+  assertGreater(count, 0);
+});
