@@ -10,8 +10,10 @@ export function withShortState(line: string): string {
   const json = line.includes('"electionElapsed"') ? O.toNullable(O.tryCatch((): unknown => JSON.parse(line))) : null;
   if (!isObject(json)) return line;
   const state = Array.isArray(json.nodes) && json.nodes.length === 1 ? json.nodes[0] : json.state;
-  if (!isObject(state) || !isObject(state.log) || !Array.isArray(state.log.entries)) return line;
-  const { applied, commit, configuration, id, log, role, term, vote } = state;
+  if (!isObject(state) || !("options" in state) || !isObject(state.log) || !Array.isArray(state.log.entries)) {
+    return line;
+  }
+  const { applied, commit, configuration, log, term, vote } = state;
   const entries = state.log.entries.filter(isObject);
   // The first entry of each term and the last entry determine all the others.
   const telling = entries.filter((one, i) => one.term !== entries[i - 1]?.term || i === entries.length - 1);
@@ -19,7 +21,9 @@ export function withShortState(line: string): string {
     `${Number(index) - 1 === (all[i - 1] ?? log).index ? "" : "…,"}{${fields({ index, term })},…}`
   );
   const shortLog = `"log":{${fields({ index: log.index, term: log.term })},"entries":[${quoted.join()}]}`;
-  return `{…${fields({ id, role, term, vote, commit, applied })},${shortLog},${fields({ configuration })},…}`;
+  // The quote still begins like its line, so that a search finds it.
+  const start = line.slice(0, line.indexOf('"options"'));
+  return `${start}…,${fields({ term, vote, commit, applied })},${shortLog},${fields({ configuration })},…`;
 }
 
 function fields(values: object): string {

@@ -26,9 +26,8 @@ export function circumstancesOf(
 ): ReadonlySet<string> {
   if (hint !== null) {
     const { evidence, finding } = hint;
-    return new Set(
-      pastOf(finding.mistake.node, events(), evidence.map(({ line }) => inEvents(line)), inEvents(lineOf(finding))),
-    );
+    const lines = evidence.map(({ line }) => line).concat(finding.lastWrite ?? []);
+    return new Set(pastOf(finding.mistake.node, events(), lines.map(inEvents), inEvents(lineOf(finding))));
   }
   if (violation?.facts.kind !== "applied-differ") return new Set();
   const { facts: { node, other }, line } = violation;

@@ -270,6 +270,7 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
   const { commit, id: node, lastIndex, term, vote } = start;
   const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => ({
     mistake,
+    lastWrite: durable.line,
     quotes: [
       [writeLine, writeLine === previous.line ? "the previous start" : "the outbox of this line has the write"],
       [writeLine === previous.line || writeLine > durable.line ? 0 : proofLine, "this message waited for the write"],

@@ -23,6 +23,8 @@ export interface Finding {
   readonly quotes: readonly Quote[];
   /** For an omission, the line at which it began. */
   readonly since?: number;
+  /** For a restart, the line of the last durable write. It may have destroyed what the quoted write had stored. */
+  readonly lastWrite?: number;
 }
 
 /** Watches the steps of all nodes for one group of mistakes. */
