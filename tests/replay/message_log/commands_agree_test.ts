@@ -334,7 +334,10 @@ releaseTest("an incident: messages are lost soon after a pause", async () => {
   for (const seed of seeds(times(12, 3))) {
     const network = { loss: 0 };
     const cluster = await startedCluster(seed, network);
-    cluster.pause(1 + seed % 3, 1_500);
+    const paused = 1 + cluster.leader!.node.id % 3;
+    // Its transport drops what arrives meanwhile, so the silence outlasts the pause.
+    cluster.pause(paused, 1_500);
+    cluster.partition(paused, 1_500);
     await cluster.work(3_000);
     const began = cluster.now;
     for (network.loss of [0.3, 0]) await cluster.work(4_000);
