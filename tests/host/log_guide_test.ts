@@ -1,24 +1,46 @@
 /** The commands of the guide "From a log to a test" print what it shows, in a project that has copied the example. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { cpSync } from "node:fs";
+import { type HostStorage, startHost } from "../../effects/host/mod.ts";
+import { recordLog } from "../../effects/replay/message_log/mod.ts";
+import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import { seededRandom } from "../../effects/runtime/random/random.ts";
 import { ROOT } from "../cli/replay/command_line.ts";
-import { exampleModule, TimedCluster } from "../replay/message_log/timed_runs.ts";
 import { assertShows } from "../replay/shown_output.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 
-/** What the guide asks of its reader, on simulated time. */
-async function recordNodes(logic: string, directory: string): Promise<void> {
-  const cluster = new TimedCluster(1);
-  cluster.hostClass = (await import(exampleModule(logic))).Host;
-  for (const id of [1, 2, 3]) cluster.start(id);
-  await cluster.work(10_000);
-  cluster.start(4);
-  cluster.change("addNode", 4);
-  await cluster.work(5_000);
-  Deno.mkdirSync(directory);
-  for (const [name, text] of cluster.filePerNode) Deno.writeTextFileSync(`${directory}/${name}`, text);
+/** What the guide asks of its reader, with the project's storage. Time is simulated, and stands still during a write. */
+async function recordNodes(project: string): Promise<void> {
+  const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`);
+  const { openFile } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
+  const [clock, data, random, voters] = [new SimulatedClock(), tempDirectory(), seededRandom(1), [1, 2, 3]];
+  let disk: Promise<unknown> = Promise.resolve();
+  const run = async (ms: number): Promise<void> => {
+    for (let elapsed = 0; elapsed < ms; elapsed += 10) await clock.advance(10).then(() => disk);
+  };
+  Deno.mkdirSync(`${project}/logs`);
+  for (const isNew of [true, false]) {
+    const hosts: { receive(json: unknown): unknown; close(): Promise<unknown> }[] = [];
+    for (const id of voters) {
+      const file: HostStorage = await openFile(`${data}/${id}`, { isNew });
+      const storage: HostStorage = {
+        ...file,
+        write(one) {
+          disk = disk.then(() => file.write(one));
+          return new Promise<void>((resolve) => clock.after(20, resolve));
+        },
+      };
+      const write = (line: string) =>
+        Deno.writeTextFileSync(`${project}/logs/node-${id}.jsonl`, `${line}\n`, { append: true });
+      const { step } = recordLog({ numbered: true, now: () => clock.date(), write });
+      const send = (to: number, json: unknown): void => void clock.after(10, () => hosts[to - 1].receive(json));
+      hosts.push(await startHost({ clock, id, random, send, step, storage, voters }));
+    }
+    await run(4_000);
+    await Promise.all([...hosts.map((host) => host.close()), run(100)]);
+  }
 }
 
 releaseTest("the commands of docs/guides/replay.md lead from a log to a test that fails until the fix", async () => {
@@ -29,28 +51,36 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
   const config = { links: [ROOT], lock: false, imports: Object.fromEntries(packages) };
   Deno.writeTextFileSync(`${cwd}/deno.json`, JSON.stringify(config));
   cpSync(`${ROOT}/docs/examples/host`, `${cwd}/host`, { recursive: true });
-  const run = async (command: string) => {
-    const { code, stdout } = await runDeno(command.split(" ").slice(1), { cwd, env: { NO_COLOR: "1" } });
-    return { code, lines: stdout.trimEnd().replace(/ \(\d+m?s\)$/gm, "").split("\n") };
+  const run = async (command: string, expectedCode: number): Promise<readonly string[]> => {
+    const env = { NO_COLOR: "1", TMPDIR: tempDirectory() };
+    const { code, stderr, stdout } = await runDeno(command.split(" ").slice(1), { cwd, env });
+    assertEquals(code, expectedCode, `${command}\n${stdout}${stderr}`);
+    return stdout.trimEnd().replace(/ \(\d+m?s\)$/gm, "").split("\n");
   };
 
-  const correct = Deno.readTextFileSync(`${cwd}/host/logic.ts`);
+  const [storageTest, hostTest] = Array.from(page.matchAll(/^```ts ignore\n([\s\S]*?)^```$/gm), ([, code]) => code);
+  Deno.writeTextFileSync(`${cwd}/storage_test.ts`, storageTest);
+  const correct = Deno.readTextFileSync(`${cwd}/host/file_storage.ts`);
   const [, removed, added] = /^```diff\n-(.*)\n\+(.*)$/m.exec(page)!;
   assertStringIncludes(correct, removed);
-  Deno.writeTextFileSync(`${cwd}/host/logic.ts`, correct.replace(removed, added));
-  await recordNodes(correct.replace(removed, added), `${cwd}/logs`);
+  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, correct.replace(removed, () => added));
+  await recordNodes(cwd);
 
   const blocks = [...page.matchAll(/^```console\n\$ (.*)\n([\s\S]*?)\n```$/gm)];
-  const [summary, wholeLog] = Array.from(page.matchAll(/^```sh\n([\s\S]*?)\n```$/gm), ([, code]) => code.split("\n"));
-  assertEquals(summary, blocks.map(([, command]) => command));
   for (const [i, [, command, shown]] of blocks.entries()) {
-    const { code, lines } = await run(command);
-    assertShows(shown.split("\n"), lines);
-    assertEquals(code, [1, 0, 1][i], command);
+    assertShows(shown.split("\n"), await run(command, [1, 0, 1][i]));
   }
-  assertEquals((await run(wholeLog[0])).code, 0);
-  assertEquals((await run(wholeLog[1])).code, 1);
+  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, correct);
+  await run(blocks[2][1], 0);
 
-  Deno.writeTextFileSync(`${cwd}/host/logic.ts`, correct);
-  for (const command of [summary[2], wholeLog[1]]) assertEquals((await run(command)).code, 0, command);
+  Deno.removeSync(`${cwd}/logs`, { recursive: true });
+  await recordNodes(cwd);
+  await run(blocks[0][1], 0);
+  const [exportLog, testWholeLog] = /^```sh\n([\s\S]*?)\n```$/m.exec(page)![1].split("\n");
+  await run(exportLog, 0);
+  Deno.writeTextFileSync(`${cwd}/host_test.ts`, hostTest);
+  for (const command of ["deno test -R host_test.ts", testWholeLog]) await run(command, 0);
+  const hasty = hostTest.replace(/(await delay.*\n.*\n)(.*forEach.*\n)/, "$2$1");
+  Deno.writeTextFileSync(`${cwd}/host_test.ts`, hasty);
+  assertStringIncludes((await run(testWholeLog.replace("-R", "-R --no-check"), 1)).join("\n"), "host-rule-2");
 });

@@ -35,6 +35,7 @@ import "../replay/fork/fork_test.ts";
 import "../replay/hints/find_hints_test.ts";
 import "../replay/hints/host_test.ts";
 import "../replay/hints/joined_hosts_test.ts";
+import "../replay/hints/true_hints_test.ts";
 import "../replay/message_log/advice_test.ts";
 import "../replay/message_log/causes_test.ts";
 import "../replay/message_log/codecs_test.ts";

@@ -9,6 +9,7 @@ import "../testing/explore/long_timeout_test.ts";
 import "../testing/explore/naive_test.ts";
 import "../testing/explore/recovery_test.ts";
 import "../testing/explore/reductions_test.ts";
+import "../testing/fuzz/awaiting_raft_test.ts";
 import "../testing/fuzz/directed_test.ts";
 import "../testing/fuzz/fuzz_raft_test.ts";
 import "../testing/fuzz/go_adapters_test.ts";
