@@ -390,7 +390,9 @@ function formatLog(log: FoldedLog): readonly string[] {
   return [
     ...warnings,
     `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
-    ...isBrief(log) ? [countNotes(story)] : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
+    ...isBrief(log)
+      ? [countNotes(story), ...describeSample(story.latestElection, name)]
+      : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
     ...describeSample(story.objections, name),
     ...isRecorded ? [] : describeFold(story),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),

@@ -75,6 +75,7 @@ export class LogSummary {
   readonly #events = new EventSampler();
   readonly #objections = new EventSampler();
   readonly #ignored = new EventSampler();
+  #latestElection: readonly NotableEvent[] = [];
   /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
   readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
 
@@ -94,6 +95,11 @@ export class LogSummary {
   get events(): EventSample {
     this.#flushCommits();
     return this.#sampleOf(this.#events);
+  }
+
+  /** The last of those events in which a node becomes leader, if any. */
+  get latestElection(): EventSample {
+    return this.#sampleOf({ first: this.#latestElection, last: [], count: this.#latestElection.length });
   }
 
   /** The `Refused` and `Fault` effects. */
@@ -158,6 +164,7 @@ export class LogSummary {
   #noteEffect(effect: Effect, message: Message, where: Omit<NotableEvent, "text">): void {
     switch (effect.type) {
       case "RoleChanged":
+        if (effect.to === "leader") this.#latestElection = [{ ...where, text: describeRoleChange(effect) }];
         this.#flushCommits();
         return this.#events.add({ ...where, text: describeRoleChange(effect) });
       case "RestoreSnapshot":

@@ -312,7 +312,7 @@ releaseTest("an incident: all nodes crash, and one of them also crashes alone", 
       outages,
     );
     const { out } = await run("replay", saved(cluster.filePerNode));
-    assertStringIncludes(out, "4 restarts");
+    for (const note of ["4 restarts", "becomes leader"]) assertStringIncludes(out, note);
     assert(out.trimEnd().split("\n").length <= 24, `a passing report must fit on a screen:\n${out}`);
   }
 });
