@@ -30,7 +30,7 @@ async function importWith(mistake: ExampleMistake | null, file: string, edit = (
 /** The function `start` of the example's test. */
 async function exampleStart(mistake: ExampleMistake | null): Promise<StartHost> {
   const withoutTests = (source: string) => source.replace(/^for \(const path.*/ms, "export { start };");
-  return (await importWith(mistake, "log_test.ts", withoutTests)).start;
+  return (await importWith(mistake, "log_adapter.ts", withoutTests)).start;
 }
 
 async function assertFailsUntilFixed(log: string, wrong: StartHost, fixed: StartHost, label: string): Promise<void> {

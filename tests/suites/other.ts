@@ -22,7 +22,6 @@ import "../host/example_browser_test.ts";
 import "../host/example_processes_test.ts";
 import "../host/example_replay_test.ts";
 import "../host/fold_persists_test.ts";
-import "../host/handwritten/log_test.ts";
 import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";
 import "../host/log_to_test_test.ts";
