@@ -2,6 +2,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
+import type { TimedCause } from "../../runtime/diagnosis/evidence.ts";
+import { coveredMs, lengthOf } from "../../runtime/diagnosis/span.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { countUpTo } from "../common/binary_search.ts";
@@ -22,7 +24,7 @@ import {
   withBusyProcesses,
 } from "./node_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
-import { indexCluster } from "./recorded_cluster.ts";
+import { indexCluster, type RecordedCluster } from "./recorded_cluster.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
@@ -44,7 +46,7 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
     ...isTimed && isComplete ? [leaderlessFacts] : [],
   ];
   const collected = [processFacts, ...collectors].flatMap((collect) => [...collect(cluster)]);
-  const facts = withMembership(withBusyProcesses(collected, cluster), cluster);
+  const facts = withMembership(withBusyProcesses(withoutLostLines(collected, cluster), cluster), cluster);
   const votersAt = votersByTime(timeline);
   return diagnose({
     ...cluster,
@@ -54,6 +56,24 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
     votersAt,
     end: cluster.span.to,
   });
+}
+
+/** A leader whose lines are missing from a message log seems to do nothing, although it kept running. */
+function withoutLostLines(
+  facts: readonly TimedCause[],
+  { span, timeline, uptimes }: RecordedCluster,
+): readonly TimedCause[] {
+  const unlogged = [...uptimes.values()].flatMap((runs) =>
+    runs.flatMap(({ from, run }, i) => {
+      if (run.before === 0 || run.place.unit !== "line") return [];
+      const hasLed = run.state.role === "leader" || (i > 0 && timeline.after(runs[i - 1].run.last).role === "leader");
+      return hasLed ? { from: runs[i - 1]?.to ?? span.from, to: from } : [];
+    })
+  );
+  return facts.filter((one) =>
+    (one.cause.type !== "NoLeader" && one.cause.type !== "WritesWaited") ||
+    2 * coveredMs(one, unlogged) <= lengthOf(one)
+  );
 }
 
 /** The next steps for the findings that are still ongoing when the recordings end. */

@@ -14,6 +14,10 @@ import * as O from "fp-ts/lib/Option.js";
 import { Log, type Message, type Node, proposal } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport, recordLog, scanLog } from "../../../effects/replay/message_log/mod.ts";
 import { withMarker } from "../../../effects/replay/message_log/native/marker.ts";
+import { Numbering } from "../../../effects/replay/message_log/native/numbering.ts";
+import { recordWith } from "../../../effects/replay/message_log/native/record_log.ts";
+import { forEachSent } from "../../../effects/replay/common/message_origin.ts";
+import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -241,4 +245,24 @@ Deno.test("one record may hold all lines, and a record may be split", () => {
 landingTest("files of any name are found in subdirectories", async () => {
   const files = numbered(new Processes().lead(1, "a").files).map((lines, i) => [`n${i}/current`, lines] as const);
   assertEquals(await replay(writeFiles(tempDirectory(), files)), { ...PASSED, reasons: [] });
+});
+
+landingTest("explain takes the missing lines of a leader for no outage", async () => {
+  let now = Date.UTC(2027, 0, 1);
+  const logs = [1, 2, 3].map((id) => recordWith(new Numbering(`n${id}`, () => 5_000), { now: () => now }));
+  const nodes = [1, 2, 3].map(emptyNode);
+  for (let tick = 0; tick < 150; tick++, now += 100) {
+    const inbox = [1, 2, 3].map((id): [number, Message] => [id, { type: "Tick", random: id / 4 }]);
+    for (const [id, message] of inbox) {
+      const [after, outbox] = logs[id - 1].step(nodes[id - 1], message);
+      nodes[id - 1] = after;
+      forEachSent(outbox, (sent) => inbox.push(["to" in sent ? sent.to : id, sent]));
+      if (outbox.some(({ type }) => type === "Apply")) inbox.push([id, { type: "Applied", index: after.commit }]);
+    }
+  }
+  assertEquals(nodes[0].role, "leader");
+  const lines = [...logs[0].lines.toSpliced(200, 120).slice(120), ...logs[1].lines, ...logs[2].lines];
+  const { out } = await run("explain", writeFiles(tempDirectory(), [["app.log", lines]]));
+  assertStringIncludes(out, "At the end node 1 leads");
+  assertEquals(out.match(/had no leader|crashed|restarted|was down/g), null, out);
 });

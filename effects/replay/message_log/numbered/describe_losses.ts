@@ -12,19 +12,23 @@ export function describeDamage(damage: readonly Damage[], describe: Describe): r
   );
 }
 
+/** A filter can leave thousands of gaps. The others are only counted. */
+const MAX_LISTED_GAPS = 3;
+
 export function describeGaps(id: string, { gaps, stretches }: OrderedLines, describe: Describe): readonly string[] {
   if (gaps.length === 0) return [];
-  const [{ first, last, line }, ...others] = gaps;
-  const count = others.reduce((sum, gap) => sum + gap.last - gap.first + 1, 0);
-  const numbers = first === last
-    ? `Line ${first} of recorder ${id} is`
-    : `Lines ${first} to ${last} of recorder ${id} are`;
-  const more = count === 0 ? "" : `, as well as ${many(count, "later line")}`;
-  const resumed = stretches.slice(first === 1 ? 0 : 1).find(({ header }) => header !== null)?.header?.at(0);
+  const listed = gaps.slice(0, MAX_LISTED_GAPS).map(({ first, last, line }) =>
+    first === last
+      ? `Line ${first} of recorder ${id} is missing before ${describe(line)}.`
+      : `Lines ${first} to ${last} of recorder ${id} are missing before ${describe(line)}.`
+  );
+  const count = gaps.slice(MAX_LISTED_GAPS).reduce((sum, { first, last }) => sum + last - first + 1, 0);
+  const more = count === 0 ? [] : [`It also lacks ${many(count, "later line")}.`];
+  const resumed = stretches.slice(gaps[0].first === 1 ? 0 : 1).find(({ header }) => header !== null)?.header?.at(0);
   const effect = resumed === undefined
     ? "No repeated state follows, so its later steps are not replayed."
-    : `Its steps are replayed from the repeated state at ${describe(resumed.line)}.`;
-  return [`${numbers} missing before ${describe(line)}${more}. ${effect}`];
+    : `The replay resumes at the next repeated state, ${gaps.length > 1 ? "first " : ""}at ${describe(resumed.line)}.`;
+  return [[...listed, ...more, effect].join(" ")];
 }
 
 export function describeUnread({ ignoredStatements, unreadLine }: FileScan, describe: Describe): readonly string[] {
