@@ -93,3 +93,32 @@ landingTest("checkStorage explains a storage that is used wrongly", async () => 
   await assertRejects(() => checkStorage(locked, { timeoutMs: 1 }), Error, "release it in close");
   await assertRejects(() => checkStorage(locked, { sequences: 0 }), TypeError, "sequences must be");
 });
+
+/** Keeps every write in numbered segments, and reads segment 10 before segment 2. */
+function withMissortedSegments(isFull: (segment: readonly HostWrite[]) => boolean): Open {
+  const directories: Record<string, HostWrite[][]> = {};
+  return (name) => {
+    const segments = directories[name] ??= [[]];
+    return {
+      read: () => Object.keys(segments).sort().flatMap((key) => segments[Number(key)]),
+      write: (write) => {
+        if (isFull(segments.at(-1)!)) segments.push([]);
+        segments.at(-1)!.push(write);
+      },
+    };
+  };
+}
+
+landingTest("checkStorage briefly reports a mistake that needs many writes or many snapshots", async () => {
+  const cases = [
+    [withMissortedSegments(({ length }) => length === 16), {}],
+    [withMissortedSegments((segment) => segment.filter(({ snapshot }) => snapshot !== null).length === 2), {}],
+    [withMissortedSegments(({ length }) => length === 50), { sequences: 20 }],
+  ] as const;
+  for (let seed = 1; seed <= times(10, 1); seed++) {
+    for (const [open, options] of cases) {
+      const { message } = await assertRejects(() => checkStorage(open, { ...options, seed }), Error, "more steps");
+      assertLessOrEqual(message.split("\n").length, 24, message);
+    }
+  }
+});

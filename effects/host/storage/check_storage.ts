@@ -7,11 +7,23 @@ import { after } from "../../runtime/clock/clock.ts";
 import { randomName, seededRandom, systemRandom } from "../../runtime/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
 import { definedOptions, refuse } from "../validate.ts";
-import { type Action, basicSequences, drawActions, FIRST_VOTERS, type Operation, operationsOf } from "./sequences.ts";
+import {
+  type Action,
+  basicSequences,
+  drawActions,
+  drawLongSequence,
+  FIRST_VOTERS,
+  type Operation,
+  operationsOf,
+} from "./sequences.ts";
 import { encodeWrite, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
 
 const ACTIONS_PER_SEQUENCE = 30;
 const MAX_SHRINK_ATTEMPTS = 60;
+/** An attempt repeats real writes, so a long sequence gets fewer attempts. */
+const MAX_SHRINK_ACTIONS = MAX_SHRINK_ATTEMPTS * ACTIONS_PER_SEQUENCE;
+const MAX_REPORTED_STEPS = ACTIONS_PER_SEQUENCE + 2;
+const STEPS_AROUND_OMISSION = 5;
 const MAX_QUOTED_CHARS = 160;
 const OWNER = ownerOf(1, FIRST_VOTERS);
 
@@ -43,7 +55,8 @@ class StorageTimeout extends Error {}
  * @param open Creates or reopens a storage. Names consist of letters, digits and underscores, and are new in each check.
  * Nothing is deleted, so use a temporary directory or database.
  * @param options `seed` selects the random sequences (default: 1), `sequences` is their number (default: 8), and
- * `timeoutMs` limits each call of the storage (default: 30,000).
+ * `timeoutMs` limits each call of the storage (default: 30,000). Two more sequences are each as long as all the random
+ * ones together, so raise `sequences` to fill large segments or pages.
  */
 export async function checkStorage(
   open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
@@ -61,7 +74,10 @@ export async function checkStorage(
   };
   const random = seededRandom(seed);
   const drawn = Array.from({ length: sequences }, (_, i) => drawActions(random, ACTIONS_PER_SEQUENCE, i % 4 > 0));
-  for (const actions of [[], ...basicSequences(), ...drawn]) {
+  const long = [false, true].map((hasSnapshots) =>
+    drawLongSequence(random, sequences * ACTIONS_PER_SEQUENCE, hasSnapshots)
+  );
+  for (const actions of [[], ...basicSequences(), ...drawn, ...long]) {
     const failure = await attempt(actions);
     if (failure !== null) throw report(await shrink(actions, failure, attempt));
   }
@@ -129,14 +145,22 @@ async function shrink(
   attempt: (actions: readonly Action[]) => Promise<Failure | null>,
 ): Promise<Failure> {
   let attempts = 0;
+  let repeatedActions = 0;
   const keepIfFailing = async (candidate: readonly Action[]): Promise<void> => {
     if (failure.cause instanceof StorageTimeout || ++attempts > MAX_SHRINK_ATTEMPTS) return;
+    if (repeatedActions > MAX_SHRINK_ACTIONS) return;
+    repeatedActions += candidate.length;
     const found = await attempt(candidate);
     if (found === null) return;
     actions = candidate;
     failure = found;
   };
   await keepIfFailing(actions.filter(({ kind }) => kind !== "reopen"));
+  // Remove the end and the start of a long sequence in chunks, because single actions would use up the attempts.
+  for (let size = actions.length >> 1; size > 0 && actions.length > ACTIONS_PER_SEQUENCE; size >>= 1) {
+    await keepIfFailing(actions.slice(0, -size));
+    await keepIfFailing(actions.slice(size));
+  }
   for (let i = actions.length - 1; i >= 0; i--) await keepIfFailing(actions.toSpliced(i, 1));
   for (let i = 0; i < actions.length; i++) {
     if (actions[i].count > 1) await keepIfFailing(actions.with(i, { ...actions[i], count: 1 }));
@@ -185,6 +209,10 @@ function report({ cause, operations, problem }: Failure): Error {
     one === "reopen" ? "close, reopen and read" : `write ${describeWrite(encodeWrite(one, OWNER))}`
   );
   const lines = ["create and read", ...steps].map((step, i) => `  ${i + 1}. ${step}`);
+  if (lines.length > MAX_REPORTED_STEPS) {
+    const omitted = lines.length - 2 * STEPS_AROUND_OMISSION;
+    lines.splice(STEPS_AROUND_OMISSION, omitted, `  … ${omitted} more steps`);
+  }
   return new Error(
     ["The storage fails this sequence:", ...lines, problem].join("\n"),
     cause === undefined ? {} : { cause },

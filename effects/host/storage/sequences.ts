@@ -36,6 +36,7 @@ const TEXTS = ["", "007", "null", '{"base64": "AA=="}', ' it\'s "a\\b",\r\n\tcaf
 const VARIANTS = TEXTS.length + 5;
 /** The variant whose data exceeds a 64 KiB buffer or column. */
 const LARGE = -1;
+const LONG_SEQUENCE_REOPENS = 5;
 
 /** Every check includes these, so that the usual mistakes are found with any seed. Each action is followed by a reopen. */
 export function basicSequences(): readonly (readonly Action[])[] {
@@ -57,6 +58,15 @@ export function drawActions(random: Random, length: number, hasSnapshots: boolea
     { length },
     () => ({ kind: kinds[below(kinds.length)], count: 1 + below(5), variant: below(VARIANTS) }),
   );
+}
+
+/** Fills several segments or pages. Each reopen reads everything, so their number does not grow with the length. */
+export function drawLongSequence(random: Random, length: number, hasSnapshots: boolean): readonly Action[] {
+  const interval = Math.ceil(length / LONG_SEQUENCE_REOPENS);
+  return drawActions(random, length, hasSnapshots).map((action, i): Action => {
+    if ((i + 1) % interval === 0) return { ...action, kind: "reopen" };
+    return action.kind === "reopen" ? { ...action, kind: "append" } : action;
+  });
 }
 
 /** Skips the actions that are impossible in their state, and ends with a reopen. */
