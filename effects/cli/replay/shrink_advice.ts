@@ -57,8 +57,8 @@ export function adviceOn({ findings: { log }, hint }: Target, shrunk: Findings):
   const hostTest = obstacle === null
     ? `feed ${files.length > 1 ? "the concatenation of " : ""}${listInWords(files)} to your host with rerun from /sim`
     : `run your host under fuzzRaft with exerciseSnapshots: true, because ${obstacle}`;
-  const bothTests = `${CHECK_STORAGE}. If that passes, make sure that a write is durable before it resolves. ` +
-    `If you do not use startHost, also ${hostTest} (${GUIDE}).`;
+  const bothTests = `${CHECK_STORAGE}. If that passes, raise its option sequences, and make sure that a write is ` +
+    `durable before it resolves. If you do not use startHost, also ${hostTest} (${GUIDE}).`;
   if (mistake?.kind === "restarts-empty") {
     const text =
       `Next: if node ${mistake.node} had lost its disk, this is an operator's mistake and needs no test: such a ` +

@@ -111,7 +111,7 @@ function chooseTarget(logs: readonly Findings[]): Target {
     : ` Its other hints (${kinds.join(", ")}) prove no bug, and explain describes them.`;
   throw new NotFound(
     `There is nothing to shrink: replay finds no violation and no hint about the host.${others} ` +
-      `If your host has thrown an error, test its storage with checkStorage, and a handwritten host with rerun and the whole log (${GUIDE}). ` +
+      `A log does not show every mistake, so test your storage with checkStorage, and a handwritten host with rerun and the whole log (${GUIDE}). ` +
       "To keep a property of your own, pass it with --check.",
   );
 }

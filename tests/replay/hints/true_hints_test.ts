@@ -91,6 +91,7 @@ landingTest("shrink names checkStorage for wrong data, and rerun only if the log
     const logs = saved(sharedFile(restarted(DAMAGES.commits, hasFirstStart).log.lines));
     const { advice, test } = JSON.parse((await run("shrink", logs, "--json", "--out", `${tempDirectory()}/a`)).out);
     assertStringIncludes(advice, "Next: test your storage with checkStorage");
+    assertStringIncludes(advice, "raise its option sequences");
     assertEquals([test, advice.includes("with rerun")], [hasFirstStart ? "log" : "fuzz", hasFirstStart]);
   }
 });

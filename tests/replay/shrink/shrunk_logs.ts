@@ -1,5 +1,5 @@
 // Runs `shrink` without a property, and asserts what it promises about every result.
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
 import { type LogReport, Message, scanLog } from "../../../effects/replay/message_log/mod.ts";
 import { run } from "../../cli/replay/command_line.ts";
@@ -27,7 +27,10 @@ export async function shrunk(files: Files, label: string, ...options: readonly s
   const { code, err, out: json } = await run("shrink", logs, "--out", out, "--json", ...options);
   const isFailing = original.violations.length > 0 || hostHintOf(original) !== undefined;
   assertEquals(code, isFailing ? 0 : 1, `${label}: ${err}`);
-  if (!isFailing) return null;
+  if (!isFailing) {
+    assertStringIncludes(err, "so test your storage with checkStorage", label);
+    return null;
+  }
 
   const { files: [file], lines, test } = JSON.parse(json);
   const found: Found = JSON.parse((await run("replay", file, "--json")).out);
