@@ -45,7 +45,7 @@ Deno.test("the check of pasted commands finds each hazard, unless it is quoted",
 });
 
 testsThatNeed("read")("every code block names a known language, so that no command is overlooked", () => {
-  const known = /^(?:sh|console|text|ts|ts ignore|js|json|yaml|go|python|diff)$/;
+  const known = /^(?:sh|console|text|ts|ts ignore|js|json|yaml|go|python|diff|sql)$/;
   assertEquals(readBlocks().filter(({ language }) => !known.test(language)).map(({ place }) => place), []);
 });
 
