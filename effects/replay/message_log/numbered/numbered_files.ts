@@ -8,17 +8,20 @@ import { ANY_MARKER } from "../native/marker.ts";
 /** `"raftfold` in a list of bytes, as which journald saves a line with colors. */
 const MARKER_BYTES = "34,114,97,102,116,102,111,108,100";
 
+/** A console or a collector may split each line after this, also within a JSON string. */
+const MARKER_START = /"raftfold\\*":\\*"/;
+
 /** Whether a file has a marker, within its first `maxLines` lines. */
 export function* hasMarker(
   part: LogPart,
   maxChars: number = MAX_SAVED_LINE_CHARS,
   maxLines: number = Infinity,
 ): Passes<boolean> {
-  // Every log takes this pass, so it only searches. A narrow console may have wrapped each marker.
+  // Every log takes this pass, so it only searches.
   let [count, mayHaveMarker, isFound] = [0, false, false];
   const take = (line: string): boolean => {
     mayHaveMarker = line.includes("raftfold")
-      ? line.includes('"raftfold":"') || ANY_MARKER.test(line)
+      ? MARKER_START.test(line) || ANY_MARKER.test(line)
       : line.includes(MARKER_BYTES);
     return !mayHaveMarker && ++count < maxLines;
   };

@@ -73,7 +73,7 @@ function linesBetween(changes: readonly number[]): ((line: number) => boolean) |
 }
 
 function inOrder(lines: RecorderLines, files: NumberedFiles): OrderedLines {
-  return lines.inOrder({
+  return lines.inOrder((line) => files.fileOf(line), {
     follows: (previous, line) => void (previous > 0 && files.addSuccession(previous, line)),
     conflict(number, line, other) {
       throw new BadInput(

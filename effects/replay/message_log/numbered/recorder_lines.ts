@@ -50,8 +50,8 @@ export class RecorderLines {
   readonly #lines = new PackedNumbers();
   readonly #nodes = new PackedNumbers();
   readonly #rows = new PackedNumbers();
-  /** By number. */
   readonly #headers = new Map<number, readonly LogEvent[]>();
+  /** By number. */
   readonly #states = new Set<number>();
   /** By number, the rows of the statements that follow the line. */
   readonly #statements = new Map<number, number[]>();
@@ -65,7 +65,7 @@ export class RecorderLines {
 
   /** Returns the node that the line concerns, or 0 for a header. */
   add({ checksum, number, text }: NumberedLine, line: number, decoder: LineDecoder): NodeId {
-    this.#isSorted &&= number >= this.#latest;
+    this.#isSorted &&= number > this.#latest;
     this.#followsHeader &&= number === this.#latest + 1;
     this.#numbers.push(this.#latest = number);
     this.#checksums.push(checksum);
@@ -80,7 +80,7 @@ export class RecorderLines {
     }
     // The fold already has these states, and a long log would fill the memory with them.
     const isRedundant = this.#followsHeader && text.endsWith(REPEATED_HEADER_END);
-    if (!isRedundant && !this.#headers.has(number)) this.#headers.set(number, decoder.header(text, line));
+    if (!isRedundant) this.#headers.set(this.#nodes.length, decoder.header(text, line));
     this.#followsHeader = true;
     this.#nodes.push(0);
     return 0;
@@ -92,11 +92,9 @@ export class RecorderLines {
     this.#statementCount++;
   }
 
-  inOrder(listener: OrderListener): OrderedLines {
+  inOrder(fileOf: (line: number) => unknown, listener: OrderListener): OrderedLines {
     const numbers = this.#numbers;
-    const sorted = this.#isSorted
-      ? null
-      : new Uint32Array(numbers.length).map((_, i) => i).sort((a, b) => numbers.get(a) - numbers.get(b) || a - b);
+    const sorted = this.#isSorted ? null : this.#sortedPositions(fileOf);
     const rows = new Uint32Array(numbers.length + this.#statementCount);
     const starts: { header: Stretch["header"]; firstRows: Map<NodeId, number>; start: number }[] = [];
     const gaps: Gap[] = [];
@@ -111,7 +109,7 @@ export class RecorderLines {
       }
       listener.follows(lastLine, line);
       const node = this.#nodes.get(i);
-      const header = node === 0 ? this.#headers.get(number) ?? null : null;
+      const header = node === 0 ? this.#headers.get(i) ?? null : null;
       const followsGap = number > lastNumber + 1;
       if (followsGap) gaps.push({ first: lastNumber + 1, last: number - 1, line });
       const wasFolded = starts.length > 0 && starts[starts.length - 1].header !== null;
@@ -133,5 +131,29 @@ export class RecorderLines {
       { ...rest, rows: rows.subarray(start, starts[i + 1]?.start ?? count) }
     ));
     return { stretches, gaps, lastNumber, messages };
+  }
+
+  /**
+   * Sorts the lines by number. Of the copies of a line, the one in the longest ascending run of a file comes first. It is
+   * the original, whose place shows the order of the files and the processes.
+   */
+  #sortedPositions(fileOf: (line: number) => unknown): Uint32Array {
+    const numbers = this.#numbers;
+    const runOf = new Uint32Array(numbers.length);
+    const runLengths = [0]; // run 0 has the lines that follow a higher number in their file
+    let file: unknown = null;
+    let highest = -1;
+    for (let i = 0; i < numbers.length; i++) {
+      const ownFile = fileOf(this.#lines.get(i));
+      if (ownFile !== file) highest = -1;
+      file = ownFile;
+      if (numbers.get(i) <= highest) continue;
+      if (numbers.get(i) > highest + 1) runLengths.push(0);
+      highest = numbers.get(i);
+      runOf[i] = runLengths.length - 1;
+      runLengths[runOf[i]]++;
+    }
+    return runOf.map((_, i) => i)
+      .sort((a, b) => numbers.get(a) - numbers.get(b) || runLengths[runOf[b]] - runLengths[runOf[a]] || a - b);
   }
 }
