@@ -59,6 +59,7 @@ import "../replay/message_log/scan_log_test.ts";
 import "../replay/message_log/statements_test.ts";
 import "../replay/message_log/translate_test.ts";
 import "../replay/numbered/examples_test.ts";
+import "../replay/numbered/printers_test.ts";
 import "../replay/numbered/saved_forms_test.ts";
 import "../replay/recording/checksum_test.ts";
 import "../replay/recording/commands_test.ts";

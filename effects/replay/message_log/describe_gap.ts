@@ -17,6 +17,8 @@ const STATE_THE_VOTERS = "Print the line `raftfold: voters A B C` before the fir
 
 const ALL_FILES = "Keep all rotated files since each node's start, and concatenate them, the oldest first.";
 
+const ALL_NUMBERS = "Keep every numbered line unchanged, and pass all files together.";
+
 /** The facts of a gap, in words. */
 interface Words {
   /** Such as `line 12`. */
@@ -104,6 +106,7 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
     "Stop the nodes gracefully, so that their recordings are complete.",
   ],
   noHeader: ["the headers of recordLog are missing", ALL_FILES],
+  noStepAfterHeader: ["no step directly follows a header of recordLog", ALL_FILES],
   unfolded: [({ place }) => `the state of the node on ${place} is unknown`, ALL_FILES],
   lostSteps: [({ nodes, place }) => `steps of ${nodes} are missing before ${place}`, ALL_FILES],
   rotated: ["the log may have lost lines in a rotation", "If none is lost, concatenate the files."],
@@ -146,7 +149,8 @@ export function describeGap(gap: Gap, describeLine: (line: number) => string, pr
   return isOnset ? `from ${place} on, ${clause}` : `${preposition} ${place}, ${clause}`;
 }
 
-export function remedyFor({ kind }: Gap, format: LogFormat): string {
+export function remedyFor({ kind }: Gap, format: LogFormat, hasLostNumbers: boolean = false): string {
+  if (hasLostNumbers && GAPS[kind][1] === ALL_FILES) return ALL_NUMBERS;
   if (format.endsWith("-log") || format === "etcd-trace") return "Log each message as it enters Step or its handler.";
   const names = format === "figure-2" ? ", with the field names in docs/reference/message-logs.md" : "";
   return GAPS[kind][1] ?? `Log every message that any node receives, from the first election on${names}.`;

@@ -160,7 +160,9 @@ export function* replayFiles(
   const log: ParsedLog = {
     name: fileNames.join(", "),
     format,
-    gap: isExcerpts ? { kind: "noHeader" } : gaps.at(0) ?? (gap === null ? null : { kind: gap }),
+    gap: isExcerpts
+      ? { kind: isNumbered ? "noStepAfterHeader" : "noHeader" }
+      : gaps.at(0) ?? (gap === null ? null : { kind: gap }),
     exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
     ...{ native, events, names, describeLine, sections },
     hasLostNumbers: files.some(({ numbered }) => numbered?.losses.length) || (isNumbered && isIncomplete),

@@ -140,7 +140,7 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
     skippedRules: findings.skippedRules.map(({ gap, isPartial, rules, test }) => {
       const clause = describeGap(gap, describeLine);
       const reason = say(isPartial ? `the log is partial (${clause})` : clause);
-      return { rules, reason, remedy: remedyFor(gap, log.format), ...nameOf(test) };
+      return { rules, reason, remedy: remedyFor(gap, log.format, log.hasLostNumbers), ...nameOf(test) };
     }),
   };
   return { ...report, ...verdictOf(findings, report.skippedRules, say) };

@@ -83,7 +83,8 @@ export abstract class RuleCheck implements GroupResult {
     if (events.every(isStatement)) {
       this.notes.push("Where no message is logged, only the applied commands are compared.");
     } else if (this.gap !== null) {
-      this.skip(this.gap.kind === "noHeader" ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
+      const lacksStates = this.gap.kind === "noHeader" || this.gap.kind === "noStepAfterHeader";
+      this.skip(lacksStates ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
     } else if (majorities.gap !== null) this.skip(MAJORITY_RULES, majorities.gap);
     const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
     this.evidence = {

@@ -13,7 +13,6 @@ import { crc32 } from "node:zlib";
 import * as O from "fp-ts/lib/Option.js";
 import { Log, type Message, type Node, proposal } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport, recordLog, scanLog } from "../../../effects/replay/message_log/mod.ts";
-import { withMarker } from "../../../effects/replay/message_log/native/marker.ts";
 import { Numbering } from "../../../effects/replay/message_log/native/numbering.ts";
 import { recordWith } from "../../../effects/replay/message_log/native/record_log.ts";
 import { forEachSent } from "../../../effects/replay/common/message_origin.ts";
@@ -25,18 +24,11 @@ import { times } from "../../support/times.ts";
 import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
 import { checkFiles, type Files, saved } from "../message_log/recorded_runs.ts";
 import { journalRecord, type Lines, oneOf, wrapped, writeFiles } from "../saved/forms.ts";
-import { randomFrom, type Result, resultOf } from "./numbered_runs.ts";
+import { numbered, randomFrom, type Result, resultOf } from "./numbered_runs.ts";
 import { LOGGERS, replay } from "./properties.ts";
 
 const PASSED: Result = { verdict: "passed", findings: [] };
 const INCOMPLETE: Result = { verdict: "incomplete", findings: [] };
-
-/** The numbered lines of each process. The recorders are p0, p1 and so on. */
-function numbered(files: Files, prefix = "p"): readonly Lines[] {
-  return [...files.values()].join("").trim().split(/\n(?=\{"version")/).map((text, i) =>
-    text.split("\n").map((line, at) => withMarker({ id: prefix + i, number: at + 1 }, line))
-  );
-}
 
 const runOf = (...commands: readonly string[]): Lines => numbered(new Processes().lead(1, ...commands).files).flat();
 const reportOf = (lines: Lines): LogReport => right(checkLog(lines));

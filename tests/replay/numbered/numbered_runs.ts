@@ -5,11 +5,12 @@ import {
   type RecordLogOptions,
   recordWith,
 } from "../../../effects/replay/message_log/native/record_log.ts";
+import { withMarker } from "../../../effects/replay/message_log/native/marker.ts";
 import { Numbering } from "../../../effects/replay/message_log/native/numbering.ts";
 import type { LogReport } from "../../../effects/replay/message_log/report.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { randomName, seededRandom } from "../../../effects/runtime/random/random.ts";
-import { type Mistake, type RecordedRun, recordRun } from "../message_log/recorded_runs.ts";
+import { type Files, type Mistake, type RecordedRun, recordRun } from "../message_log/recorded_runs.ts";
 import type { Lines, Random } from "../saved/forms.ts";
 import { entryOf } from "../../../effects/replay/common/entry_of.ts";
 
@@ -54,6 +55,13 @@ export function numberedRun(seed: number, options: RunOptions = {}): Processes {
   const key = [seed, hasDates, position, mistake?.receive, mistake?.restart].join();
   const { processes, shared } = options.isNumbered ? record() : entryOf(RECENT_RUNS, key, record);
   return isShared ? [{ node: 0, lines: shared, sharedLines: shared.map((_, i) => i), rest: "" }] : processes;
+}
+
+/** The numbered lines of each process. The recorders are p0, p1 and so on. */
+export function numbered(files: Files, prefix = "p"): readonly Lines[] {
+  return [...files.values()].join("").trim().split(/\n(?=\{"version")/).map((text, i) =>
+    text.split("\n").map((line, at) => withMarker({ id: prefix + i, number: at + 1 }, line))
+  );
 }
 
 export function perNode(processes: Processes): ReadonlyMap<number, Lines> {

@@ -44,6 +44,7 @@ export type GapKind =
   | "missingInputs"
   // What the saved form has lost.
   | "noHeader"
+  | "noStepAfterHeader"
   | "unfolded"
   | "lostSteps"
   | "rotated"

@@ -43,3 +43,10 @@ export function describeUnread({ ignoredStatements, unreadLine }: FileScan, desc
     ],
   ];
 }
+
+/** `ids` are the recorders that were left out. */
+export function describeUnplaced(ids: readonly string[]): readonly string[] {
+  if (ids.length === 0) return [];
+  const recorders = ids.length === 1 ? `recorder ${ids[0]}` : `${ids.length} recorders, such as ${ids[0]},`;
+  return [`The messages of ${recorders} are not checked, because no state shows to which run they belong.`];
+}

@@ -14,6 +14,7 @@ import {
   readExact,
   readReformatted,
 } from "../native/marker.ts";
+import { readInspected, readWithEscapedQuotes } from "./requoted_lines.ts";
 
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */
 export interface ScanListener {
@@ -108,6 +109,11 @@ export class LineScanner {
       return null;
     }
     const start = depth < MAX_NESTED_STRINGS ? startOfString(text, index) : -1;
+    const requoted = start < 0 ? null : readWithEscapedQuotes(text, start);
+    if (requoted !== null) {
+      this.#addIntact(requoted, saved, "");
+      return null;
+    }
     const end = start < 0 ? null : valueEnd(text, start);
     const string = end === null || end < index ? null : parseString(text.slice(start, end));
     if (string !== null) {
@@ -137,11 +143,11 @@ export class LineScanner {
   /** Returns false if the object at the start of `text` does not end in it. */
   #close(text: string, saved: SavedLine): boolean {
     const end = valueEnd(text, 0);
-    if (end === null) return false;
-    const found = readReformatted(text.slice(0, end));
-    if (found === null) this.#addDamaged(text, saved, "has a wrong checksum");
-    else this.#addIntact(found, saved, text.slice(end));
-    return true;
+    const found = end === null ? null : readReformatted(text.slice(0, end));
+    const line = found === null ? readInspected(text) : { found, suffix: text.slice(Number(end)) };
+    if (line !== null) this.#addIntact(line.found, saved, line.suffix);
+    else if (end !== null) this.#addDamaged(text, saved, "has a wrong checksum");
+    return line !== null || end !== null;
   }
 
   #continueFragment(text: string, saved: SavedLine): void {

@@ -13,7 +13,7 @@ import type { ParsedFile } from "../parse_log.ts";
 import type { LogPart, Passes } from "../saved/saved_log.ts";
 import { isStatement } from "../statements.ts";
 import { TestReader } from "../test_output.ts";
-import { describeDamage, describeGaps, describeUnread } from "./describe_losses.ts";
+import { describeDamage, describeGaps, describeUnplaced, describeUnread } from "./describe_losses.ts";
 import { hasMarker, type NumberedFiles } from "./numbered_files.ts";
 import { NumberedLog } from "./numbered_log.ts";
 import { logsOfStretches } from "./process_logs.ts";
@@ -134,6 +134,8 @@ function parsedFileOf(
   // Without a state, nothing shows to which run a recorder belongs. Only its place shows that of an applied command.
   const folded = all.filter(({ logs }) => logs.length > 0);
   const kept = !mayBeSeveralRuns ? all : folded.length > 0 ? folded : all.slice(-1);
+  const keptIds = new Set(kept.map(({ id }) => id));
+  const unplaced = all.filter(({ id, messages }) => messages > 0 && !keptIds.has(id));
   const hasStatements = scans.some(({ statements }) => statements.length > 0);
   const dropsStatements = hasStatements && mayBeSeveralRuns &&
     (hasGaps || scans.some(({ file }) => files.isReordered(file)));
@@ -151,6 +153,7 @@ function parsedFileOf(
     ...describeDamage(damage, files.describe),
     ...all.flatMap((one) => describeGaps(one.id, one, files.describe)),
     ...scans.flatMap((scan) => describeUnread(scan, files.describe)),
+    ...describeUnplaced(unplaced.map(({ id }) => id)),
     ...dropsStatements ? [`The applied commands in ${log.name} are ignored, ${UNPLACED_STATEMENTS}`] : [],
   ];
 
