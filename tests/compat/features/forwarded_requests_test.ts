@@ -57,8 +57,22 @@ const SCENARIOS: Record<string, (cluster: MixedCluster, nodes: readonly CounterN
     await cluster.clock.advance(1_000);
     assertEquals(leader.status().configuration.learners, [2]);
     right(await cluster.run(leader.changeMembers({ promote: [2] })));
-    right(await cluster.run(outcome));
+    assertEquals(left(await cluster.run(outcome)).type, "Unknown");
     assertEquals(leader.status().configuration.voters, IDS);
+  },
+  async "a lagging follower does not take an earlier change for its own"(cluster, [asked, , leader]) {
+    const newcomer = await join(cluster);
+    right(await cluster.run(leader.changeMembers({ add: at(4) }, PATIENT)));
+    cluster.network.setFilter((_, to, parcel) =>
+      to !== 1 || parcel.type !== "Message" || parcel.message.type !== "Append"
+    );
+    right(await cluster.run(leader.changeMembers({ learners: at(2) })));
+    right(await cluster.run(leader.changeMembers({ promote: [2] })));
+    lose(cluster, "Request");
+    const outcome = await cluster.run(asked.changeMembers({ learners: at(2) }, PATIENT));
+    await cluster.run(newcomer.close());
+    assertEquals(leader.status().configuration.learners, []);
+    assertEquals(left(outcome).type, "Unknown");
   },
   async "a rejection after an unanswered attempt is unknown"(cluster, [asked]) {
     assertEquals(left(await cluster.run(asked.changeMembers({ promote: [9] }, PATIENT))).type, "Rejected");

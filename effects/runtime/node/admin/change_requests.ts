@@ -118,7 +118,9 @@ export class ChangeRequests {
       const hasMoved = (leader !== first || call.wasUnanswered) &&
         isRejected(error, "SteppedDown", "TransferInProgress");
       const mayRetry = (isLost || hasMoved) && await call.pause() && await this.#mayRepeat(pending, leader, call);
-      if (call.wasUnanswered && this.#isComplete(pending, leader)) return E.right(leader);
+      if (call.wasUnanswered && this.#isComplete(pending, leader)) {
+        return await this.#isUndone(changes, call) ? call.fail(error) : E.right(leader);
+      }
       if (!mayRetry) return call.fail(error);
       // A removed node no longer follows the leader, but can still ask it.
       leader = O.toUndefined(engine.node.lead) ?? leader;
@@ -159,6 +161,13 @@ export class ChangeRequests {
     // An operator cancels a change by removing its new learner.
     const isCanceled = [...pending.changes.add?.keys() ?? []].some((id) => isFormerMember(system.cluster, id));
     return !pending.hasSkipped && !isCanceled && call.remaining.timeoutMs > 0;
+  }
+
+  /** A lagging node may have seen an earlier change of the same kind, so one that was undone is no proof of success. */
+  async #isUndone(changes: MemberChanges, call: LeaderCall): Promise<boolean> {
+    if (removes(changes, this.#parts.identity.id)) return false; // a removed node cannot read
+    await this.#parts.reads.ready(call.remaining);
+    return !isInEffect(changes, this.#parts);
   }
 
   /** A removed leader cannot confirm a change, and a node that is removed with it may see only the joint configuration. */
