@@ -1,7 +1,7 @@
 // Whether a disk has room to make, stream, receive or restore a snapshot, and how far to compact the log to make room.
 import type { NodeId } from "../entry.ts";
-import { type DiskObservation, type DiskVerdict, hasMajority } from "./assess.ts";
-import { isAmple, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
+import { type DiskObservation, type DiskVerdict, hasMajority, type MemberReport } from "./assess.ts";
+import { isAmple, MARKS, roomAbove, usableRoom, type Volume, withReserve } from "./reserve.ts";
 
 /** A snapshot file up to this share of the reserve is too small to block writes. */
 const SMALL_FILE_SHARE = 0.0625;
@@ -99,6 +99,22 @@ export function neededFreeBytes(
     : Math.min(failed.writtenBytes / Math.max(1, failed.readBytes), MAX_EXTRAPOLATED_FACTOR);
   const loadBytes = size * MARGIN * expected + Math.min(size, READ_STEP_BYTES);
   return Math.max(size * minRestoreFactor(failed), loadBytes) + (disk?.reserveBytes ?? 0);
+}
+
+/** What a leader knows of a member. */
+export interface MemberProgress extends Pick<MemberReport, "applied" | "isEligible" | "space"> {
+  readonly match: number;
+}
+
+/**
+ * Whether a member needs a snapshot, because the leader's log is `compacted` up to that index, and has no room for a copy
+ * of the state. Such a member answers its leader, but takes no entries.
+ */
+export function isStranded(member: MemberProgress, compacted: number, stateBytes: number): boolean {
+  const { applied, isEligible, match, space } = member;
+  // A member whose load has failed has acknowledged the snapshot, so only its report reveals it.
+  const needsSnapshot = applied < compacted && (match < compacted || !isEligible);
+  return needsSnapshot && space !== undefined && missingRoom(withReserve(space, stateBytes), stateBytes, 0, true) > 0;
 }
 
 /** A peer's snapshot that does not fit beside this node's state. */

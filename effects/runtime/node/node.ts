@@ -248,7 +248,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     });
 
     // Membership, diagnosis and incoming traffic.
-    const membership = this.membership = new Membership<Reply>({ ...context, cluster, probes, queue, requests });
+    const membership = this.membership = new Membership<Reply>({ ...context, cluster, disk, probes, queue, requests });
     const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
     const changeRequests = this.changeRequests = new ChangeRequests({
       ...context,

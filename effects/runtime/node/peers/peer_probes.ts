@@ -57,6 +57,7 @@ interface ProbedPeer extends Peer {
   confirmedBytes: number;
   sample?: ClockSample;
   report?: ProbeReport;
+  lastReport?: ProbeReport;
   reportedAt: number;
   reconnectedAt: number;
   previouslyApplied: number;
@@ -150,6 +151,11 @@ export class PeerProbes {
 
   reportOf(id: NodeId): ProbeReport | undefined {
     return this.#peers.get(id)?.report;
+  }
+
+  /** Unlike `reportOf`, this outlasts a new connection, which each offer of a snapshot opens. */
+  lastReportOf(id: NodeId): ProbeReport | undefined {
+    return this.#peers.get(id)?.lastReport;
   }
 
   /** When the latest answered probe left. Whatever was sent to the peer before that has arrived or is lost. */
@@ -338,6 +344,7 @@ export class PeerProbes {
     trip.ms = isAnswered ? clock.now() - sentAt : Infinity;
     trip.isLost = !isAnswered && cluster.heardAt(id) > sentAt;
     if (isAnswered) peer.confirmedBytes = Math.max(peer.confirmedBytes, sentBytes);
+    if (O.isSome(response) && E.isRight(response.value)) peer.lastReport = response.value.right.report;
     if (number <= peer.outdated) return;
     peer.isAnswering = isAnswered;
     if (O.isNone(response) || E.isLeft(response.value)) return;

@@ -1,7 +1,7 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
 // Also raises the alarm for a deleted data directory.
 import * as O from "fp-ts/lib/Option.js";
-import { isLearner } from "../../../../core/configuration.ts";
+import { isLearner, positionOf } from "../../../../core/configuration.ts";
 import {
   assessDisks,
   type DiskObservation,
@@ -15,6 +15,7 @@ import {
   type DeclinedSnapshot,
   declinesSnapshots,
   discardsState,
+  isStranded,
   neededWithoutSnapshot,
 } from "../../../../core/disk/snapshots.ts";
 import {
@@ -221,6 +222,15 @@ export class DiskWatch {
   /** Whether a peer has reported that it would decline any snapshot. */
   declinesSnapshots(id: NodeId): boolean {
     return declinesSnapshots(this.#verdict.samples.get(id)?.disk);
+  }
+
+  /** Whether this node leads, and a peer has no room for the snapshot that it needs. */
+  isStranded(id: NodeId): boolean {
+    const { engine: { node }, probes } = this.#parts;
+    const [position, report] = [positionOf(node.configuration, id), probes.lastReportOf(id)];
+    if (node.role !== "leader" || position < 0 || report === undefined) return false;
+    const [{ applied, disk: space, isEligible }, { match }] = [report, node.own.progress[position]];
+    return isStranded({ applied, isEligible, match, space }, node.log.snapshot.index, this.#stateBytes);
   }
 
   discardsStateFor(snapshot: DeclinedSnapshot): boolean {

@@ -182,6 +182,44 @@ Deno.test("a snapshot that just fits beside a user's own state is loaded at once
   assertEquals([await outage.catchesUp(), outage.machines[3].restores], [true, 1]);
 });
 
+for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load", 1.97, 1]] as const) {
+  Deno.test(`a change must not make the quorum depend on a follower that ${what} its snapshot`, async () => {
+    await using outage = new Outage(0.56, ratio, restores > 0);
+    const { cluster, layout } = outage;
+    await outage.begin();
+    if (layout.isDiscardable) Object.assign(layout, { stateBytes: CAPACITY }); // Deleting the old state does not help.
+    assertEquals([await outage.catchesUp(5_000), outage.machines[3].restores > 0], [false, restores > 0]);
+    for (const [asked, removed] of [[1, 2], [2, 2], [2, 1]]) {
+      const error = left(await cluster.waitFor(cluster.node(asked).changeMembers({ remove: [removed] })));
+      assertMatch(JSON.stringify(error), /InvalidChange.*no room for the snapshot/);
+      await outage.write();
+    }
+    assertEquals(right(await cluster.waitFor(cluster.node(1).changeMembers({ remove: [3] }))).voters, [1, 2]);
+  });
+}
+
+// Over TCP, each offer of a snapshot opens a connection, so the leader rarely has a report from the latest one.
+Deno.test("a new connection does not make a follower without room count for the quorum of a change", async () => {
+  await using outage = new Outage(0.56, 1, false);
+  const { cluster } = outage;
+  await outage.begin();
+  await cluster.clock.advance(3_000);
+  await cluster.stop(3);
+  cluster.network.setFilter((from, _, { type }) => from !== 3 || type !== "Response");
+  await outage.start(3);
+  await cluster.clock.advance(500);
+  assertEquals(left(await cluster.waitFor(cluster.node(1).changeMembers({ remove: [2] }))).type, "Rejected");
+  await outage.write();
+});
+
+Deno.test("a follower counts for the quorum of a change once it has caught up, however full its volume is", async () => {
+  await using outage = new Outage(0.56, 1.97, true);
+  await outage.begin();
+  assert(await outage.catchesUp(), outage.log);
+  right(await outage.cluster.waitFor(outage.cluster.node(1).changeMembers({ remove: [1] })));
+  await outage.write();
+});
+
 releaseTest(
   "a follower without room keeps its state and its log's size, rarely retries, and never gives up",
   async () => {
