@@ -1,4 +1,4 @@
-// Mistakes that the real `@std` packages reject. `deno task test:std` runs this file on them, and every other run on the
+// Mistakes that the real `@std` packages reject. `deno task test:std` runs this file on them, and plain `deno test` on the
 // stand-ins, so the two cannot drift apart on these points.
 import { assertEquals, assertNotEquals, assertThrows } from "@std/assert";
 import { spy, stub } from "@std/testing/mock";

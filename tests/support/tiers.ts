@@ -43,6 +43,8 @@ export const runsLongTests: boolean = selected.some((tier) => tier !== "quick");
 /** Whether this run includes the release tier. */
 export const runsReleaseTests: boolean = selected.includes("release");
 
+export const runsAllTiers: boolean = TIERS.every((tier) => selected.includes(tier));
+
 export const LANDING: TierOptions = { tier: "landing", ignore: !runsLongTests };
 
 export const RELEASE: TierOptions = { tier: "release", ignore: !runsReleaseTests };

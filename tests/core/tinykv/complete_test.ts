@@ -117,6 +117,7 @@ describe("The TinyKV port", { ignore: !isGranted("read") }, () => {
 landingTest("`deno task test:2aa` passes the 26 election tests under their 2AA names, and can select one", async () => {
   const passed = async (...args: string[]) => {
     const { code, stdout } = await runDeno(["task", "test:2aa", ...args], {
+      env: { RAFTFOLD_STD: "stand-ins" },
       cwd: new URL("../../../", import.meta.url),
     });
     assertEquals(code, 0, stdout);

@@ -1,0 +1,73 @@
+// Runs `deno test` with the given arguments: on the real `@std` packages if Deno can get them, and otherwise on the
+// stand-ins that the import map selects. `RAFTFOLD_STD=real` or `RAFTFOLD_STD=stand-ins` forces the choice.
+//
+// The modules cannot make this choice themselves, because an import from a registry that hangs cannot be canceled.
+import { flagsForRealStd, PINNED_MODULES } from "./real.ts";
+
+const DOWNLOAD_TIMEOUT_MS = 4_000;
+/** With these flags, the user decides where modules come from. */
+const RESOLUTION_FLAG =
+  /^(-c|--(import-map|config|no-config|cached-only|no-remote|min-dep-age|minimum-dependency-age))(=|$)/;
+
+const forced = Deno.env.get("RAFTFOLD_STD") || undefined;
+if (forced !== undefined && forced !== "real" && forced !== "stand-ins") {
+  console.error(`RAFTFOLD_STD must be "real" or "stand-ins", got "${forced}".`);
+  Deno.exit(2);
+}
+
+let child: Deno.ChildProcess | undefined;
+/** The exit code for the signal that this process has received, if any. */
+let signalExitCode: number | undefined;
+forwardSignals();
+Deno.exit(await main());
+
+async function main(): Promise<number> {
+  if (forced === "stand-ins") return await testOnStandIns("RAFTFOLD_STD asks for them");
+  if (forced === undefined) {
+    if (Deno.env.get("RAFTFOLD_TIERS")) return await testOnStandIns("only they select steps by RAFTFOLD_TIERS");
+    const flag = Deno.args.find((arg) => RESOLUTION_FLAG.test(arg));
+    if (flag !== undefined) return await testOnStandIns(`${flag.split("=")[0]} is given`);
+  }
+
+  const directory = Deno.makeTempDirSync({ prefix: "raftfold-std-" });
+  globalThis.addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
+  const lock = `${directory}/std.lock`;
+  const code = await deno(
+    ["cache", "--quiet", "--no-config", "--no-npm", "--min-dep-age=0", `--lock=${lock}`, ...PINNED_MODULES],
+    forced === "real" ? {} : { stderr: "null", signal: AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS) },
+  );
+  if (signalExitCode !== undefined) return signalExitCode;
+  if (code === 0) {
+    console.error("Using @std from JSR, through a temporary import map that replaces the one in deno.json.");
+    return await deno(["test", ...flagsForRealStd(lock, directory), ...Deno.args]);
+  }
+  if (forced === undefined) return await testOnStandIns("the download from JSR failed or was too slow");
+  console.error("Cannot download @std from JSR. To test offline, run `deno task test` without RAFTFOLD_STD=real.");
+  return 1;
+}
+
+function testOnStandIns(reason: string): Promise<number> {
+  console.error(`Using the stand-ins for @std in tests/std, because ${reason}.`);
+  return deno(["test", "--lock", "--frozen", ...Deno.args]);
+}
+
+async function deno(args: string[], options: Deno.CommandOptions = {}): Promise<number> {
+  child = new Deno.Command(Deno.execPath(), { ...options, args }).spawn();
+  return (await child.status).code;
+}
+
+/** This process outlives its child, in order to report the child's exit code and remove the temporary files. */
+function forwardSignals(): void {
+  // Windows sends Ctrl-C to every process of the console.
+  if (Deno.build.os === "windows") return Deno.addSignalListener("SIGINT", () => signalExitCode = 130);
+  for (const [signal, code] of [["SIGHUP", 129], ["SIGINT", 130], ["SIGQUIT", 131], ["SIGTERM", 143]] as const) {
+    Deno.addSignalListener(signal, () => {
+      signalExitCode = code;
+      try {
+        child?.kill(signal);
+      } catch {
+        // The child has already exited.
+      }
+    });
+  }
+}
