@@ -34,6 +34,8 @@ function build(): void {
   deno("pack", "--quiet", "--allow-dirty", "--no-source-maps", "--output", `${MODULES}.tgz`);
   run("tar", "-xzf", `${MODULES}.tgz`, "-C", "dist");
   bundleDependencies();
+  // A user's CommonJS bundle has no URL. Without one, the library suggests the command `raftfold`, which npm installs.
+  edit(`${MODULES}/effects/runtime/platform/suggested_command.js`, (text) => text.replace("import.meta.url", "void 0"));
   deno(...ROLLDOWN, "--config", "npm/rolldown.config.js");
   writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
   writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');
@@ -42,13 +44,6 @@ function build(): void {
   edit("dist/command/cli.js", withCompressedViewer);
   addDeclarations();
   for (const path of [MODULES, `${MODULES}.tgz`]) rmSync(path, { recursive: true });
-  // Help and errors suggest `deno task`, which works only in a clone.
-  for (const path of listFiles("dist", ".js")) {
-    edit(path, (text) =>
-      text
-        .replaceAll("deno task bench:cluster", "raftfold bench-cluster")
-        .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
-  }
   const graphs = BUNDLED.map((path) => deno("info", ...LOCKED, "--json", path));
   writeFileSync("dist/THIRD_PARTY_NOTICES.txt", licenseNotices(graphs.map((graph) => JSON.parse(graph))));
   writeFileSync(STAMP, "");

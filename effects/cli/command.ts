@@ -32,6 +32,7 @@ import type { Problem } from "../runtime/problem.ts";
 import { type ExitCode, exitCode } from "./exit_code.ts";
 import { kebabCase, type Parameters, parseAll, type RawValuesOf, type ValuesOf, withEnvironment } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
+import { suggestedCommand } from "../runtime/platform/suggested_command.ts";
 
 /** Executes a command with its parsed parameters. */
 export type Handler<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;
@@ -41,7 +42,7 @@ export interface CommandSettings<P extends Parameters> {
   /** A few words for the command list in `--help`. */
   readonly summary: string;
   readonly description: string;
-  /** Example command lines for `--help`. */
+  /** Example command lines for `--help`, as they are typed in a clone. */
   readonly examples: readonly string[];
   /** The options and arguments. */
   readonly parameters: P;
@@ -115,7 +116,7 @@ function add<P extends Parameters>(
     }
   }
   const title = examples.length === 1 ? "Example" : "Examples";
-  added.addHelpText("after", `\n${title}:\n${examples.map((line) => `  ${line}`).join("\n")}`);
+  added.addHelpText("after", `\n${title}:\n${examples.map((line) => `  ${suggestedCommand(line)}`).join("\n")}`);
   const places = names.filter((key) => parameters[key].type === "argument");
   added.action(async () => {
     const given = Object.fromEntries(places.map((key, i) => [key, added.processedArgs[i]]));

@@ -148,6 +148,12 @@ describe("the package from JSR", LANDING, () => {
     assertEquals(await run(["run", "main.ts"], cwd), "2 nodes, no leader; unknown message type\n");
   });
 
+  it("suggests commands that need no clone", async () => {
+    const help = await run([...CLI, "replay", "--help"]);
+    assertStringIncludes(help, "deno run -R jsr:@raftfold/raftfold/cli replay log.jsonl");
+    assertEquals(help.match(/deno task|effects\/cli\.ts/g), null);
+  });
+
   it("replays a message log", async () => {
     const vote = { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true };
     const lines = [{ nodes: [1, 2, 3] }, { node: 1, type: "Campaign" }, vote];

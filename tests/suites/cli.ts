@@ -31,5 +31,6 @@ import "../cli/replay/heap_limit_test.ts";
 import "../cli/replay/message_log_test.ts";
 import "../cli/replay/progress_bars_test.ts";
 import "../cli/replay/shrink_command_test.ts";
+import "../cli/suggested_command_test.ts";
 import "../cli/terminal/progress_test.ts";
 import "../cli/terminal/starter_test.ts";

@@ -31,6 +31,7 @@ import {
   TOKEN_VARIABLE,
 } from "./client_token.ts";
 import { type BackupOptions, formatMembers, type RestoreOptions } from "./options.ts";
+import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
 
 /** The download fails after this long without data. */
 const IDLE_TIMEOUT_MS = 60_000;
@@ -295,18 +296,18 @@ function restoredAsJson({ cluster, data, file, id }: RestoreOptions, { index, te
 function restoredAsText({ cluster, data, file, id }: RestoreOptions, { index, term }: Snapshot, isKv: boolean): string {
   const list = formatMembers(cluster);
   const others = [...cluster.keys()].filter((other) => other !== id);
+  const restoreCommand = suggestedCommand("deno run -A effects/cli.ts restore");
+  const serveCommand = suggestedCommand("deno run -A effects/cli.ts serve");
   return [
     `Node ${id} has the state of ${file}: everything up to index ${index}, term ${term}.`,
     ...others.length === 0
       ? []
       : ["Do the same for the other members, with the same file and the same --cluster, each in an empty directory:"],
-    ...others.map((other) =>
-      `  deno run -A effects/cli.ts restore ${file} --new-cluster --id ${other} --cluster ${list} --data DIR`
-    ),
+    ...others.map((other) => `  ${restoreCommand} ${file} --new-cluster --id ${other} --cluster ${list} --data DIR`),
     others.length === 0 ? "Then start it:" : "Then start all of them, each with its own id and directory:",
     ...isKv
       ? [
-        `  deno run -A effects/cli.ts serve --id ${id} --cluster ${list} --data ${data} --resp HOST:PORT --http HOST:PORT`,
+        `  ${serveCommand} --id ${id} --cluster ${list} --data ${data} --resp HOST:PORT --http HOST:PORT`,
       ]
       : [
         `  id: ${id}, cluster: ${JSON.stringify(Object.fromEntries(cluster))}`,

@@ -61,8 +61,8 @@ export const tieBreakerCommand: CliCommand<typeof tieBreakerOptions> = command({
     "Every option can also be set by a variable: --tls-ca is RAFTFOLD_TLS_CA.\n\n" +
     "Exit codes: 0 shut down gracefully, 1 the node failed, 2 it could not start.",
   examples: [
-    "raftfold tie-breaker --id 3 --cluster 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 --data ./data/3",
-    "raftfold tie-breaker --id 3 --cluster a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /var/lib/app \\\n" +
+    "deno run -A effects/cli.ts tie-breaker --id 3 --cluster 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 --data ./data/3",
+    "deno run -A effects/cli.ts tie-breaker --id 3 --cluster a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /var/lib/app \\\n" +
     "    --tls-ca ca.pem --tls-cert member.pem --tls-key member.key --monitor 0.0.0.0:9001 --token-file token",
   ],
   parameters: tieBreakerOptions,

@@ -28,6 +28,7 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { formatMembers, type RecoverOptions } from "./options.ts";
 import { nodesInWords } from "../../runtime/words.ts";
+import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
 
 /** Dependencies that tests can replace. */
 export interface RecoverParts {
@@ -204,7 +205,7 @@ function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identit
     ];
   }
   const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";
-  const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
+  const serve = `${suggestedCommand("deno run -A effects/cli.ts serve")} --cluster ${first}`;
   return [
     `With --discover, start node ${id} with its usual options. Nodes with empty data directories then join by themselves.`,
     `Otherwise start node ${id} with the same initial members as before:`,

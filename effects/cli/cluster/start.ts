@@ -22,6 +22,7 @@ import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { SUPERVISOR_PID_VARIABLE } from "../terminal/watch_supervisor.ts";
 import { PORT_OFFSETS, serveOptions, type StartOptions } from "./options.ts";
+import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -50,7 +51,7 @@ function lockDataDir({ data, port }: StartOptions): Either<Problem, () => void> 
     E.flatMap(E.fromOption(() =>
       new Failure(
         `Cannot start: a cluster is already running in ${data}. Stop it, or start a second one:\n` +
-          `  deno task start --data OTHER_FOLDER --port ${port + SECOND_CLUSTER_OFFSET}`,
+          `  ${suggestedCommand("deno task start")} --data OTHER_FOLDER --port ${port + SECOND_CLUSTER_OFFSET}`,
       )
     )),
   );

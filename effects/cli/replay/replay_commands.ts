@@ -39,7 +39,6 @@ export const replayCommand = command({
     "the recorded outcome. Without files, replays tests/recordings. The last line is the verdict: passed, failed or " +
     "incomplete. Exits with 1 for a violation or difference.",
   examples: [
-    "deno task replay",
     "deno task replay log.jsonl",
     "deno task replay logs",
     "deno task replay --strict logs",
@@ -149,7 +148,7 @@ export const viewCommand = command({
   examples: [
     "deno task view data/recordings",
     "deno task view one.jsonl two.jsonl three.jsonl.gz --open",
-    "deno task view tests/recordings/examples.jsonl.gz --run example/failover --port 8080",
+    "deno task view runs.jsonl.gz --run failover --port 8080",
   ],
   parameters: viewOptions,
   printsReadyLine: true,

@@ -15,6 +15,7 @@ import { kebabCase } from "../parameter.ts";
 import { type Output, withProgress } from "../terminal/output.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 import { formatCount, table } from "./report.ts";
+import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
 
 /** Runs the exploration and prints a table or one JSON object. */
 export function explore(options: ExploreOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -27,7 +28,9 @@ export function explore(options: ExploreOptions, output: Output): TaskEither<Pro
       if (options.json) output.out(JSON.stringify(reportJson(exploration, task.preset, why)));
       else reportLines(exploration, task.preset, why).forEach(output.out);
       if (options.record !== undefined && exploration.counterexample !== null && !options.json) {
-        output.out(`The recordings are in ${options.record}: deno task replay ${options.record}/1`);
+        output.out(
+          `The recordings are in ${options.record}: ${suggestedCommand("deno task replay")} ${options.record}/1`,
+        );
       }
       return why === null ? 0 : 1;
     }),

@@ -1,6 +1,7 @@
 // Formats the reports of the testing commands: tables, and the command that reproduces a run.
 import { FAULT_NAMES, type FaultName } from "../../testing/trials/faults.ts";
 import { kebabCase } from "../parameter.ts";
+import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
 
 /** Formats each row as a padded name followed by its text. */
 export function table(rows: readonly (readonly [name: string, text: string])[], width: number): readonly string[] {
@@ -20,7 +21,7 @@ export function formatCount(number: number): string {
   return Math.round(number).toLocaleString("en");
 }
 
-/** Formats a `deno task` command from camelCase options, omitting those that are undefined or false. */
+/** Formats a command line from camelCase options, omitting those that are undefined or false. */
 export function commandLine(
   task: string,
   given: Readonly<Record<string, string | number | boolean | undefined>>,
@@ -29,7 +30,7 @@ export function commandLine(
     if (value === undefined || value === false) return [];
     return value === true ? [`--${kebabCase(name)}`] : [`--${kebabCase(name)}`, String(value)];
   });
-  return ["deno task", task, ...words].join(" ");
+  return [suggestedCommand(`deno task ${task}`), ...words].join(" ");
 }
 
 /** Returns `value`, or undefined if it equals the default. */

@@ -3,6 +3,7 @@ import { describeEvent, formatSeconds } from "../../trials/scheduled_faults.ts";
 import { describeScenario, scenarioOf } from "../lasting/scenario.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";
+import { suggestedCommand } from "../../../runtime/platform/suggested_command.ts";
 
 /** The result of shrinking a failed plan. */
 export interface Smallest {
@@ -48,7 +49,9 @@ export function tellFailure(
   return [
     `Seed ${seed}: ${describeFailure(failure)}`,
     unrepeatable ? NOT_REPRODUCIBLE : `To repeat it: ${repeat}`,
-    ...(typeof recording === "string" ? [`The recording: deno task replay ${recording} --unfinished`] : []),
+    ...(typeof recording === "string"
+      ? [`The recording: ${suggestedCommand("deno task replay")} ${recording} --unfinished`]
+      : []),
     ...(typeof unrecorded === "string" ? [`There is no recording: ${unrecorded}`] : []),
     ...(smallest === null ? [] : [
       `The smallest failing schedule found in ${smallest.runs} runs:`,
