@@ -1,6 +1,14 @@
 /**
  * Raft as a fold: the protocol is one pure function, `(state, message) => [state, outbox]`, inside an effects shell.
  *
+ * - **Import it.** {@linkcode step} is the reducer, and
+ *   [`startHost`](https://jsr.io/@raftfold/raftfold/doc/host/~/startHost) runs it on your storage and network.
+ * - **Test it with `deno test`.** [`createCluster`](https://jsr.io/@raftfold/raftfold/doc/testing/~/createCluster)
+ *   returns a pure cluster, and [`fuzzRaft`](https://jsr.io/@raftfold/raftfold/doc/sim/~/fuzzRaft) injects seeded faults.
+ * - **Replay a message log.** [`recordLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/recordLog) records a run,
+ *   [`foldLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/foldLog) replays it, and
+ *   [`checkLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/checkLog) checks its safety.
+ *
  * Elections are fp-ts `Option` and `Either` values, and io-ts checks what arrives. It runs in Deno, Node and Bun. Some
  * examples need `deno add npm:fp-ts npm:io-ts jsr:@std/assert`.
  *
@@ -23,8 +31,17 @@
  *
  * ## Test and replay
  *
- * `/testing` has a pure cluster of reducers for `deno test`, and `/sim` runs your own Raft or state machine under seeded
- * faults. `/log` records the messages of a run, and this command folds the reducer over them and checks them:
+ * `createCluster` checks Raft's invariants at every step, and needs no permissions:
+ *
+ * ```ts
+ * import { assertNotEquals } from "@std/assert";
+ * import { createCluster } from "@raftfold/raftfold/testing";
+ *
+ * const cluster = createCluster(3).elect(1).partition(1).tick(50);
+ * assertNotEquals(cluster.leader(), 1);
+ * ```
+ *
+ * `recordLog` of `/log` returns a `step` that logs its messages. This command replays and checks the saved log:
  *
  * ```sh
  * deno run -R jsr:@raftfold/raftfold/cli replay messages.jsonl
@@ -123,5 +140,5 @@
  *
  * @module
  */
-export * from "./effects/mod.ts";
 export * from "./core/root_exports.ts";
+export * from "./effects/mod.ts";

@@ -1,6 +1,16 @@
 /**
  * The `raftfold` command line.
  *
+ * It replays and shrinks message logs, tests Raft implementations under faults, and runs and operates clusters.
+ * `--help` lists the commands, and each command's help has examples.
+ *
+ * ```sh
+ * deno run -R jsr:@raftfold/raftfold/cli replay messages.jsonl
+ * ```
+ *
+ * The exit code is 0 for success, 1 if a problem was found, and 2 for invalid usage or input. To run a command from a
+ * program, call {@linkcode main}.
+ *
  * @module
  */
 import { Command, CommanderError } from "commander";

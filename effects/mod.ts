@@ -1,12 +1,23 @@
 /**
  * The effects shell around the reducer: running nodes with their clocks, storage and transports.
  *
+ * {@linkcode startNode} runs your {@linkcode StateMachine}, usually on {@linkcode fileStorage} and
+ * {@linkcode tcpTransport}. {@linkcode replicate} needs only a reducer of JSON states. {@linkcode startJob} and
+ * {@linkcode runOnLeader} run a function in one of your processes.
+ *
+ * In tests, {@linkcode memoryStorage}, {@linkcode memoryNetwork} and {@linkcode SimulatedClock} replace the disk, the
+ * network and the timers. The root entry point exports the same names, and has examples.
+ *
  * @module
  */
 
+// The ways to start come first, because the generated reference features the first exports.
+export { startNode } from "./runtime/start_node.ts";
+export { type JobHandle, startJob } from "./runtime/jobs/start_job.ts";
+export * from "./runtime/replicate/mod.ts";
+
 // Nodes and their configuration.
 export { StartFailure, type WhyNotStarted } from "./runtime/node/contract/failures.ts";
-export { startNode } from "./runtime/start_node.ts";
 export {
   COMPACTION_LIMITS,
   type CompactionLimits,
@@ -19,8 +30,6 @@ export type { JobStatus } from "./runtime/node/contract/job_status.ts";
 export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
-export * from "./runtime/replicate/mod.ts";
-export { type JobHandle, startJob } from "./runtime/jobs/start_job.ts";
 export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
 export * from "./runtime/node/contract/state_machine.ts";
 export { jsonCodec } from "./runtime/node/contract/json_codec.ts";

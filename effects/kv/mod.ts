@@ -1,6 +1,15 @@
 /**
  * RaftKV: a replicated key-value store with Redis and HTTP interfaces.
  *
+ * Use this module to embed the store in your program. Pass {@linkcode kvStateMachine} to `startNode`, and serve that
+ * node with {@linkcode respServer} for Redis clients or {@linkcode httpServer} for HTTP clients.
+ *
+ * To run a local cluster without writing a program:
+ *
+ * ```sh
+ * deno run -A jsr:@raftfold/raftfold/cli start
+ * ```
+ *
  * @module
  */
 export { type HttpLimits, type HttpServer, httpServer, type HttpServerOptions, type KvNode } from "./http/mod.ts";

@@ -1,6 +1,11 @@
 /**
  * A model checker that visits every reachable state of a small cluster, using the production reducer.
  *
+ * {@linkcode explore} searches within the given {@linkcode Bounds}, and reports a {@linkcode Counterexample} if an
+ * invariant is violated. In a test, use {@linkcode assertExplored}. {@linkcode PRESETS} has ready-made bounds.
+ *
+ * The number of states grows exponentially with the bounds, so use `/sim` for long runs and large clusters.
+ *
  * @module
  */
 export { assertExplored, type Demands, ExplorationFailure, explore, recordTrace } from "./explore.ts";
