@@ -22,6 +22,7 @@ jobs:
             echo "::error::The tag must be v$version, as in deno.json, got $GITHUB_REF_NAME."
             exit 1
           fi
+      - run: bash .ci/publishable
 
   test:
     needs: version

@@ -37,13 +37,14 @@ jobs:
           deno-version: 2.9.6
       - run: deno task test
 
-  # The other jobs use the offline stand-ins in tests/std.
+  # The job `ci` uses the offline stand-ins in tests/std.
   std:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # tests run earlier releases
           persist-credentials: false
       - uses: denoland/setup-deno@v2
         with:
