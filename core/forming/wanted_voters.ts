@@ -3,6 +3,29 @@
 //
 // Rules that each change one voter block each other: a leaver cannot go beside a dead voter, which in turn is needed to
 // keep `expect` voters. The whole set is therefore computed at once, as in Elasticsearch's `Reconfigurator`.
+//
+// The leader decides which members vote, by these classes:
+// - An ephemeral member that has joined is young until it has run for 30 s without a restart, and can read the state.
+// - All other members are established.
+// - A member is dead once it has been silent for one election timeout and ten more seconds. With a long election
+//   timeout, a member whose connection has closed is dead after 11 s.
+//
+// The option `expect` is the expected size of the cluster. The value of the newest ephemeral voter applies, so a deploy
+// can change it. This file, `leaving.ts` and `ephemeral.ts` follow these rules:
+// - Several members close. They leave in one change. Any dead ephemeral voters that would block this change are removed
+//   with them. `close` usually waits up to 15 s for the change to finish.
+// - The last voter closes. It never leaves, because it has the only copy of the state. It waits two seconds for a
+//   successor, and longer while one is joining. If none comes, the state stays in its directory, and processes that
+//   start later wait for it to return.
+// - Many processes join. If `expect` is three or more, and at least that many established members remain, those members
+//   keep a majority of the votes. A young member whose vote would end this majority remains a learner, and is not
+//   ready. Once there are `2 * expect - 1` voters, even a single new process may therefore have to wait.
+// - An ephemeral member is dead. A new process replaces it, and one with the same address replaces a silent member at
+//   once. Without a new process, it is removed only if it is a learner or there are more than `expect` voters. Until it
+//   is gone, the cluster's `appVersion` cannot rise.
+// - A removed member is still running. It runs no job and founds no cluster, but asks to join again. Ids are never
+//   reused, so it gets a new one. It then renames its files to `*.removed-ID`, which replaces any earlier such files.
+//   If its `appVersion` is outdated, it stops instead.
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -46,6 +46,17 @@
 //
 // If a replaced holder is paused between its check and a write, that one write still happens. Holders before 0.11.0 do
 // not look for the two traces, and workers before 0.9.0 do not leave them.
+//
+// The holder renews its note every second. A note that no other mechanism covers expires when it has not changed for 30
+// s, or for 3 s if neither worker has `flock` or SQLite.
+//
+// When the directory is deleted or replaced, the lock is lost with it. A worker that starts or reloads after that knows
+// nothing of the old holder, so its run may overlap with the old one. A standby that was already waiting does know the
+// old holder, and waits until that holder has stopped. In the following cases, the standby cannot detect when the old
+// holder stops, and waits only two seconds:
+// - It runs on Windows, where Deno can delete a locked file.
+// - It runs in Node or Bun outside Linux.
+// - A worker has lacked `flock`, and the standby can neither see the holder's process nor use its socket.
 import * as O from "fp-ts/lib/Option.js";
 import { hasLiveRival } from "../../../core/leadership/holder.ts";
 import { type Clock, wait } from "../clock/clock.ts";
