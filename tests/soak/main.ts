@@ -1,4 +1,8 @@
 // `deno task soak`: checks that real processes keep nothing from a fault that repeats.
+//
+// It repeats each fault that `--help` lists in a real Deno, Node and Bun process, with and without TLS, and collects
+// garbage after each round. A run passes once a round adds no descriptor, timer or listener, and next to no memory or
+// disk space. `tests/soak/growth.ts` has the limits.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { growing, growthPerRound, RESOURCES, type Usage } from "./growth.ts";

@@ -1,4 +1,8 @@
 // A breadth-first model checker that runs the production reducer.
+//
+// The search discards stale messages and merges states that differ only in node IDs. Both reductions depend on the
+// reducer, so they are verified afterwards, and the search repeats without them if necessary. Visited states are 64-bit
+// hashes, so n states collide with probability at most n²/2⁶⁵.
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
 import { fileRecorder } from "../../replay/recording/file_recorder.ts";

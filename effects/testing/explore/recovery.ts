@@ -8,6 +8,12 @@
 // Corrupt nodes stay corrupt, and lost entries stay lost. Raft then needs a quorum of intact voters, and no more.
 //
 // Each node that hears no leader gets three turns to campaign.
+//
+// Without any further request, a leader must bring every healthy member up to date, answer its pending reads and finish
+// its membership change. Every healthy member must then serve a read and apply a write.
+//
+// `tests/core/properties/progress.ts` checks this from the last state of each random schedule. Membership changes are
+// live only with the option `exchangeCommit` (docs/reference/reducer.md#membership-changes).
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../core/campaign.ts";
 import { isVoter } from "../../../core/configuration.ts";

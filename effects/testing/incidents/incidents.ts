@@ -1,4 +1,8 @@
 // The incidents that `explain` must diagnose in its first paragraph.
+//
+// `deno task incidents` injects one known fault at a time into real processes, about 20 seconds each. The output of
+// `explain`, up to its first empty line, must name the nodes, the cause and the time within half a second, and no other
+// cause.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { cpSync, renameSync, rmSync } from "node:fs";

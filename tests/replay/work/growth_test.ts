@@ -1,4 +1,10 @@
-/** The work of `replay` grows in proportion to the log. docs/maintainers/counted-work.md explains the count. */
+// The work of `replay` grows in proportion to the log.
+//
+// The test counts the blocks of source code that run while `replay` checks a log, with V8's precise coverage. Its logs
+// grow in one respect each: elections, restarts, files, rotations, violations, unreadable lines or the length of a
+// line. Each is counted at one size and at ten times that, and the count for each character may grow by half. Sorting,
+// and the searches that are bounded at 1,000 entries, account for that growth. The count omits the time within built-in
+// functions such as `indexOf`.
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { runProcess } from "../../support/process.ts";

@@ -6,6 +6,10 @@
 // - The running worker has neither a common lock nor a socket, so a standby can displace it while it is paused.
 //
 // A seed may have one excused overlap for each slow reload, and the test without sockets must have exactly one.
+//
+// The test runs real workers of `startJob` in Deno, Node and Bun under seeded kills, failing system calls and changes
+// of their directory. It checks that runs do not overlap, that fences rise, that only the holder writes to the log, and
+// that the job runs again.
 import {
   assert,
   assertEquals,

@@ -1,5 +1,33 @@
 // Budgets for the work of three nodes with default settings. They run the TCP protocol and the file storage in simulated
-// time, so the counts do not depend on the machine. docs/maintainers/counted-work.md explains each count.
+// time, so the counts do not depend on the machine. docs/maintainers/counted-work.md lists them.
+//
+// The socket writes of an idle second:
+// - 20: heartbeats, with the leader's probes and lease renewals. Needed for keeping followers from starting an
+//   election.
+// - 20: heartbeat responses, with the followers' probes of the leader. Needed for the leader's quorum check and lease.
+// - 2: the followers' probes of each other. Needed for log time, free disk space, and `status` on a follower.
+// - 6: probe responses, which also serve as keepalives. Needed for the same, and detecting half-open connections.
+// - 2: digests, exchanged every five seconds. Needed for comparing the replicas (docs/reference/integrity.md).
+//
+// Under `strace`, the three processes make about 410 system calls in an idle second.
+//
+// V8's precise coverage counts 17,900 function calls in an idle second of three `replicate` nodes, over 20 seconds. The
+// count includes getters and callbacks. The wire format and the transport make 6,400 of the calls, and the reducer
+// 2,400.
+//
+// Components check their own state on every turn or tick instead of waiting for a notification, so a missed
+// notification cannot leave a request hanging.
+//
+// The system calls of a single write:
+// - 8: `sendto` and `recvfrom` of two appends and two responses. Needed for replication; the commit index travels with
+//   the next append.
+// - 4: `epoll_wait` for those messages. Needed for replication.
+// - 6: `pwrite64` and `fdatasync` of the log on each node. Needed for durability.
+// - 3: `pwrite64` of each node's sync mark. Needed for telling a corrupt last record from a torn write.
+// - 18: six for each fsync, with which Deno runs it on a second thread. Needed for heartbeats and leadership transfer
+//   while a disk is slow.
+//
+// A batch needs the same 39 calls as a single write.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";

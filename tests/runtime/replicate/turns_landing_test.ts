@@ -1,4 +1,10 @@
 // How the processes of a store take turns. Every message takes 1 ms and an fsync no time, so a millisecond is a hop.
+//
+// The processes take turns, because each runs its actions on the state that the previous one has committed. One batch
+// from each of three processes takes five round trips in a row:
+// - 3: an append and its response, for each batch. Needed for replication.
+// - 2: the previous commit's index to a follower, and its batch to the leader. Needed for running each action in the
+//   process that dispatched it.
 import { assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";

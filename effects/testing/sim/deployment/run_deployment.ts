@@ -1,6 +1,9 @@
 // Simulates a deployment that relies on discovery, beside a neighbor that shares its IP addresses. An operator rolls it
 // out, scales it, replaces its volumes and restores it, and a second fault strikes during each replacement. Finally,
 // a third deployment grows from one pod to three.
+//
+// DNS lags by up to 30 s, and the network is never partitioned. The cluster must pass the simulator's checks and keep
+// every acknowledged write.
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../../runtime/backup/restore.ts";

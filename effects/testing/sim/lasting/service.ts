@@ -12,6 +12,9 @@
 //   extensions as a request.
 // - A membership change may take twice the bound, plus three times any slow stage of making, sending or loading a
 //   snapshot. The new member then has the bound once more to catch up.
+//
+// After the bound, the simulator watches for six election timeouts, in which the membership must also be changeable. In
+// this phase, all priorities are 0, only one node has faulty links, and there are no Redis clients.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";

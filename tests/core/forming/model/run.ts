@@ -1,4 +1,12 @@
 // Runs the exhaustive check of `stepForming`. Exits with 1 if an invariant is violated.
+//
+// `deno task explore:forming` checks the guarantees (docs/reference/forming.md#guarantees) in every state of
+// `stepForming`, with two to six processes. It is a violation if a committed entry is lost. It is also one if the
+// processes can loop forever without recovering, although each of them keeps getting its turn.
+//
+// Processes are killed, isolated or discarded, and disks are lost or replaced by old copies. The comment of `world.ts`
+// says what the model simplifies. Excuses are limited and counted as for the simulation of whole processes. The command
+// injects up to four faults, `deno task ci --all` up to three, and `deno task ci explore-forming` up to two.
 import { explore } from "./explore.ts";
 import { type Limit, LIMITS } from "./limits.ts";
 import { SCENARIOS } from "./scenarios.ts";

@@ -1,4 +1,8 @@
 // Failover and startup on the real TCP transport, with simulated sockets, disks and time.
+//
+// A write at a killed leader's successor takes four and a half round trips: half for the closed connection, and one
+// each for the pre-vote, the vote, the leader's first entry and the write. It waits for four fsyncs in a row: the two
+// votes and the two entries.
 import { assertEquals, assertGreaterOrEqual, assertLess, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";

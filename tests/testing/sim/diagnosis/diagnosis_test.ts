@@ -1,4 +1,7 @@
 // `status`, `doctor` and `explain` name the faults of the lasting phase, and no others.
+//
+// The test compares each finding with the injected faults, and tests the tolerance that `status` reports by stopping
+// voters one by one. `explain` needs writes to tell a slightly slow process from a slow link.
 import { assertEquals, assertMatch } from "@std/assert";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
 import { type LastingFault, type Scenario, scenarioOf } from "../../../../effects/testing/sim/lasting/scenario.ts";

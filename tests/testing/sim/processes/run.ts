@@ -1,4 +1,23 @@
 // Runs seeds of a scenario of whole processes.
+//
+// `effects/testing/sim/deployment` simulates whole processes, which go through their real start-up code. Two scenarios
+// check the guarantees in docs/reference/forming.md:
+// - `incidents` chooses from every way to start a cluster. The faults are emptied disks, old copies, partitions, and
+//   kills during file operations.
+// - `deploys` has ephemeral members beside permanent ones. The events are rollouts, bad releases, scaling to 20
+//   processes, evictions, stale DNS, faulty links and slow CPUs.
+//
+// Both run a store, a job or RaftKV (in memory, without client ports), with heartbeats 250 ms apart. A run is excused
+// if, and only if, its injected faults go beyond a limit (docs/reference/forming.md#limits). Its outcome plays no part
+// in that. The runner counts the excused seeds, and the tests limit their number. Signals, TLS and older releases are
+// not simulated.
+//
+// `busy` blocks, kills and closes processes with an `electionMs` of 10 to 60 s, on the TCP transport with simulated
+// sockets. No run is excused.
+//
+// For a long series of replacements:
+//
+// REPLACEMENTS=500 RAFTFOLD_LONG=1 deno test -A tests/testing/sim/processes/deploys_test.ts --filter replacements
 import { runBusy } from "../busy/busy.ts";
 import { runDeploys } from "./deploys.ts";
 import { runIncidents } from "./incidents.ts";

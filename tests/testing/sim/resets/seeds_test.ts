@@ -1,4 +1,9 @@
 // Seeded resets beside members of 0.6.0, the last release without short promises.
+//
+// The release tier runs 1,000 seeds of stores with a job. The members differ in `leaseEndsOnDisconnect` and in their
+// release. The test kills members, and resets either end of their connections. Two runs may overlap in one case only:
+// the leader has that option, and has not seen the reset of its connections. Even then, they may overlap for at most
+// the length of one promise.
 import { assertGreater } from "@std/assert";
 import { loadRelease } from "../../../compat/features/release.ts";
 import { RELEASES } from "../../../compat/releases.ts";

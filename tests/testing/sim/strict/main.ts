@@ -1,4 +1,10 @@
 // `deno task lasting`: runs seeds of the strict check of lasting faults.
+//
+// To the lasting phase, it adds jobs, priorities, periodic pauses and full disks, but wall clocks do not step. A job
+// must run for five election timeouts without an abort, and a preferred node must not keep taking leadership back. A
+// failure is excused only if the injected faults fall under one of the manual's limits
+// (docs/reference/leadership.md#limits). The command prints every excuse and every rerun, and a test limits their
+// number.
 import { seedsIn } from "../../../../effects/testing/sim/plan/seeds.ts";
 import { type Excuse, EXCUSES } from "./limits.ts";
 import { runStrict, strictPlan } from "./run.ts";
