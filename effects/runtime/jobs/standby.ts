@@ -47,8 +47,8 @@
 // If a replaced holder is paused between its check and a write, that one write still happens. Holders before 0.11.0 do
 // not look for the two traces, and workers before 0.9.0 do not leave them.
 //
-// The holder renews its note every second. A note that no other mechanism covers expires when it has not changed for 30
-// s, or for 3 s if neither worker has `flock` or SQLite.
+// The holder renews its note every second. A note that no other mechanism covers expires when it has not changed for
+// 30 s, or for 3 s if neither worker has `flock` or SQLite.
 //
 // When the directory is deleted or replaced, the lock is lost with it. A worker that starts or reloads after that knows
 // nothing of the old holder, so its run may overlap with the old one. A standby that was already waiting does know the

@@ -2,8 +2,8 @@
 //
 // The parts use `node:assert`, because `@std/assert` loads support/guard.ts, which would end the cleanup after Ctrl-C.
 //
-// It builds the images of `docs/deploy` and follows the guides while a client writes. It reads the commands from the
-// guides, and changes only the names of the images. Its three parts are RaftKV under Compose, RaftKV's StatefulSet and
+// The task builds the images of `docs/deploy` and follows the guides while a client writes. It reads the commands from
+// them, and changes only the names of the images. Its three parts are RaftKV under Compose, RaftKV's StatefulSet and
 // the application's Deployment; `--help` lists their steps. No step may lose an acknowledged write, and scaling the
 // StatefulSet down may not fail one. The application's Compose file is not part of it.
 import { parseArgs } from "node:util";
