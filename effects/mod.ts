@@ -58,7 +58,7 @@ export { denoDisk, systemDisk } from "./runtime/disk/system_disk.ts";
 
 // Tests.
 export { SimulatedClock } from "./runtime/clock/simulated_clock.ts";
-export { type Random, seededRandom, systemRandom } from "./runtime/random/random.ts";
+export { seededRandom } from "./runtime/random/random.ts";
 export { memoryStorage } from "./runtime/storage/memory_storage.ts";
 export {
   type DiskOperation,
@@ -72,6 +72,7 @@ export {
 export type { Journal, JournalParts } from "./runtime/diagnosis/journal.ts";
 export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/observation.ts";
 export { type Cancel, type Clock, systemClock } from "./runtime/clock/clock.ts";
+export { type Random, systemRandom } from "./runtime/random/random.ts";
 export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./runtime/disk/disk.ts";
 export * from "./runtime/storage/storage.ts";
 export type { NodeTracer, ProposalTrace } from "./runtime/telemetry/trace.ts";
