@@ -11,7 +11,7 @@ import { tempDirectory } from "../support/directory.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 
-/** What the guide asks of its reader, with the project's storage. Time is simulated, and stands still during a write. */
+/** What the guide asks of its reader, with the project's storage. Time is simulated, and pauses during a write. */
 async function recordNodes(project: string): Promise<void> {
   const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`);
   const { openFile } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
