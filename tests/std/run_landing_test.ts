@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { tempDirectory } from "../support/directory.ts";
 import { type ProcessResult, runDeno } from "../support/process.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
-import { PINNED_MODULES } from "./real.ts";
+import { PINNED_MODULES } from "../deps/real_std.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const MODULE = 'console.log("loaded from the registry");';
@@ -25,7 +25,7 @@ const refuse = (): Response => new Response(null, { status: 403 });
 async function launch(handler: Deno.ServeHandler, choice: string, ...args: readonly string[]): Promise<ProcessResult> {
   await using registry = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, handler);
   const env = { JSR_URL: `http://127.0.0.1:${registry.addr.port}/`, DENO_DIR: tempDirectory(), RAFTFOLD_STD: choice };
-  const command = ["run", "-A", "tests/std/run.ts", "--no-check", "tests/std/sample.ts", ...args];
+  const command = ["run", "-A", "tests/deps/run_tests.ts", "--no-check", "tests/std/sample.ts", ...args];
   return await runDeno(command, { cwd: ROOT, env });
 }
 

@@ -2,7 +2,7 @@
 // stand-ins that the import map selects. `RAFTFOLD_STD=real` or `RAFTFOLD_STD=stand-ins` forces the choice.
 //
 // The modules cannot make this choice themselves, because an import from a registry that hangs cannot be canceled.
-import { flagsForRealStd, PINNED_MODULES } from "./real.ts";
+import { flagsForRealStd, PINNED_MODULES } from "./real_std.ts";
 
 const DOWNLOAD_TIMEOUT_MS = 4_000;
 /** With these flags, the user decides where modules come from. */
