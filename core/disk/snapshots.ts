@@ -30,6 +30,9 @@ const MARGIN = 1.1;
 /** A file that is deleted as it is read returns its space in steps of this size. */
 const READ_STEP_BYTES = 1 << 20;
 
+const FIRST_RETRY_MS = 60_000;
+const MAX_RETRY_MS = 60 * 60_000;
+
 /** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
 const RECORD_OVERHEAD_BYTES = 48;
 
@@ -67,6 +70,11 @@ export interface FailedLoad {
 /** Whether the size of the state can explain a failed load. If not, the state is probably on another volume. */
 export function isUnderestimate({ insufficientBytes, size }: FailedLoad): boolean {
   return insufficientBytes < IMPLAUSIBLE_FACTOR * size;
+}
+
+/** How long a node without room waits to attempt a snapshot again. Each attempt may cost a whole transfer. */
+export function retryDelayMs(earlierRetries: number): number {
+  return Math.min(FIRST_RETRY_MS * 2 ** earlierRetries, MAX_RETRY_MS);
 }
 
 function minRestoreFactor(failed: FailedLoad | null): number {

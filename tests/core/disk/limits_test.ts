@@ -12,6 +12,7 @@ import {
   fileFits,
   missingRoom,
   neededWithoutSnapshot,
+  retryDelayMs,
   streamFillsDisk,
 } from "../../../core/disk/snapshots.ts";
 import {
@@ -170,6 +171,10 @@ describe("The limits of a disk", () => {
   it("the log is kept from a member's applied index", () => {
     assertEquals([needed(5_000, { space: volume(0), applied: 7 }), compaction(1_000, true, 150)], [[7], 150]);
   });
+});
+
+Deno.test("the wait for another attempt at a snapshot doubles from a minute to an hour", () => {
+  assertEquals([0, 1, 5, 6, 10_000].map((retries) => retryDelayMs(retries) / 60_000), [1, 2, 32, 60, 60]);
 });
 
 Deno.test("a volume at a quota counts as empty only if its free space hides the quota", () => {

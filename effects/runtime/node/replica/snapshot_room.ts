@@ -10,7 +10,7 @@
 // 3. `state_repair.ts` fetches another snapshot, unless the leader sends one first.
 //
 // The peers' data may have changed, so a waiting node also repeats the optimistic attempt, at growing intervals.
-import { type FailedLoad, missingRoom, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
+import { type FailedLoad, missingRoom, neededFreeBytes, retryDelayMs } from "../../../../core/disk/snapshots.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import type { Durability } from "../contract/state_machine.ts";
@@ -18,9 +18,6 @@ import type { NodeContext } from "../state/engine.ts";
 import type { Applier } from "./apply.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 import { describeFreeSpace } from "./load_snapshot.ts";
-
-const FIRST_RETRY_MS = 60_000;
-const MAX_RETRY_MS = 60 * 60_000;
 
 interface SnapshotRoomParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
@@ -49,7 +46,7 @@ export class SnapshotRoom {
   #failedLoad: FailedLoad | null = null;
   #loggedNeed = "";
   #retryAt = 0;
-  #retryMs = FIRST_RETRY_MS;
+  #retries = 0;
   #oldState: "kept" | "discarding" | "discarded" = "kept";
 
   constructor(parts: SnapshotRoomParts) {
@@ -91,7 +88,7 @@ export class SnapshotRoom {
   restored(): void {
     this.#wanted = null;
     this.#loggedNeed = "";
-    this.#retryMs = FIRST_RETRY_MS;
+    this.#retries = 0;
     this.#oldState = "kept";
   }
 
@@ -105,8 +102,8 @@ export class SnapshotRoom {
   }
 
   #delayRetry(): void {
-    this.#retryAt = this.#parts.clock.now() + this.#retryMs;
-    this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+    this.#retryAt = this.#parts.clock.now() + retryDelayMs(this.#retries);
+    this.#retries++;
   }
 
   #missingBytes({ received, size }: Offer, failed: FailedLoad | null): number {
