@@ -1,8 +1,9 @@
-/** The writes and messages that a host encoded with `/host` of a8840fe6 decode to the same values. */
-import { assertEquals } from "@std/assert";
+/** The writes and messages that a host encoded with `/host` of a release decode to the same values. */
+import { assertEquals, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, start } from "../../core/mod.ts";
-import { foldPersists, peerMessageFor, Persist } from "../../effects/host/mod.ts";
+import { foldPersists, type HostStorage, peerMessageFor, Persist } from "../../effects/host/mod.ts";
+import { HostCluster } from "../host/host_cluster.ts";
 import { right } from "../support/either.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { withStored } from "./archive.ts";
@@ -13,6 +14,12 @@ interface StoredHost {
   readonly decoded: Record<string, readonly unknown[]>;
   /** The state of a node after the first `count` writes in a file, or the reason why they are refused. */
   readonly starts: readonly { file: string; id: number; count: number; state: unknown }[];
+}
+
+interface StoredCluster {
+  readonly voters: readonly number[];
+  readonly members: readonly number[];
+  readonly state: string;
 }
 
 const ARCHIVE = "a8840fe6/host-files.tar.br";
@@ -37,6 +44,20 @@ test("the writes of a8840fe6's hosts fold to the same states, and a file that ha
       const writes = (await linesOf(`${folder}/${file}`)).slice(0, count).map((json) => right(Persist.decode(json)));
       assertHas(recover(id, voters, writes), state, `${file} after ${count} writes`);
     }
+  }));
+
+test("the storages of startHost of 0.12.0 keep their state, their members and their owner", () =>
+  withStored<StoredCluster>("0.12.0/host-writes.tar.br", async (folder, { members, state, voters }) => {
+    const storageOf = (id: number): HostStorage => ({ read: () => linesOf(`${folder}/node-${id}.jsonl`), write() {} });
+    await using cluster = new HostCluster(voters, (id) => ({ storage: storageOf(id) }));
+    for (const id of members) await cluster.start(id);
+    const leader = right(await cluster.until(cluster.host(1).waitForLeader()));
+    right(await cluster.until(cluster.host(leader.id).propose("!")));
+    await cluster.clock.advance(500);
+    assertEquals(members.map((id) => cluster.host(id).state), members.map(() => `${state}!`));
+
+    await using mistaken = new HostCluster(voters, () => ({ storage: storageOf(2) }));
+    await assertRejects(() => mistaken.start(1), Error, "id 2");
   }));
 
 function roundTrip(json: unknown): readonly [value: unknown, encoded: unknown] {

@@ -55,7 +55,7 @@ landingTest(
     }),
 );
 
-for (const archive of ["ae84c822/verdicts-derived", "ae84c822/verdicts-saved"]) {
+for (const archive of ["ae84c822/verdicts-derived", "ae84c822/verdicts-saved", "0.12.0/verdicts-numbered"]) {
   landingTest(
     `the logs in ${archive} keep their verdicts`,
     () =>
