@@ -26,8 +26,8 @@ import {
 } from "../../replay/explain/logged.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
-import type { CheckedGroup, LogStory } from "../../replay/message_log/check_log.ts";
-import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
+import type { CheckedGroup, LogStory } from "../../replay/message_log/check/check_log.ts";
+import { describeReport, type LogReport } from "../../replay/message_log/report/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
 import { findLogs, findSkippedLinks, isPipe, LINK_NOT_FOLLOWED, readLogLines } from "../../replay/open/log_files.ts";

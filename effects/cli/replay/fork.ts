@@ -12,7 +12,7 @@ import { EditError, forkRun } from "../../replay/edit/fork.ts";
 import { DEFAULT_MAX_STEPS } from "../../replay/edit/fork_simulation.ts";
 import { eventsOfFork, runsOfFork } from "../../replay/edit/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
-import { decodeAnyMessage } from "../../replay/message_log/native/any_message.ts";
+import { decodeAnyMessage } from "../../replay/message_log/formats/native/any_message.ts";
 import type { Reducer, Run } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
 import { many } from "../../replay/common/describe.ts";

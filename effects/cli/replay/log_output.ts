@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "../../replay/edit/logged_details.ts";
 import type { RunEvent } from "../../replay/edit/run_events.ts";
 import { type LogStyle, writeLog } from "../../replay/edit/write_log.ts";
-import type { Findings } from "../../replay/message_log/findings.ts";
+import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import type { NodeRecording } from "../../replay/open/read_recordings.ts";

@@ -23,8 +23,8 @@ import {
   LogSummary,
   MAX_FOLDED_LINES,
   type NotableEvent,
-} from "../../replay/message_log/log_summary.ts";
-import type { Joining } from "../../replay/message_log/check_log.ts";
+} from "../../replay/message_log/report/log_summary.ts";
+import type { Joining } from "../../replay/message_log/check/check_log.ts";
 import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
 import type { HooksFor } from "../../replay/message_log/replay_files.ts";
 import {
@@ -32,7 +32,7 @@ import {
   describeReport,
   describeSkippedRules,
   type LogReport,
-} from "../../replay/message_log/report.ts";
+} from "../../replay/message_log/report/report.ts";
 import { findAll } from "../../replay/open/find_recordings.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording, SkippedFile } from "../../replay/open/read_recordings.ts";

@@ -1,8 +1,8 @@
 // The last line of `shrink`: which test can show that the mistake in a log is fixed.
 import { eventsOfLog } from "../../replay/edit/run_events.ts";
 import type { Target } from "../../replay/edit/target.ts";
-import type { Findings } from "../../replay/message_log/findings.ts";
-import type { Observation } from "../../replay/message_log/hints/host_contract/mistake_facts.ts";
+import type { Findings } from "../../replay/message_log/report/findings.ts";
+import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
 import { isPeerType } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";
 

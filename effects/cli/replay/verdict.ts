@@ -1,6 +1,6 @@
 // The last line of `replay`, and the exit code that goes with it.
 import { many } from "../../replay/common/describe.ts";
-import type { LogReport } from "../../replay/message_log/report.ts";
+import type { LogReport } from "../../replay/message_log/report/report.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { escapeControls } from "../../runtime/logging/writers.ts";

@@ -4,7 +4,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Check, HostView } from "../checks/check.ts";
-import { LogWriter } from "../message_log/native/log_writer.ts";
+import { LogWriter } from "../message_log/formats/native/log_writer.ts";
 
 /** One event in the run of a test cluster. */
 export type ClusterEvent =

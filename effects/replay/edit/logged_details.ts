@@ -3,9 +3,9 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { pushTo } from "../common/push_to.ts";
-import type { Findings } from "../message_log/findings.ts";
-import { isJustStarted } from "../message_log/hints/host_contract/watcher.ts";
-import type { AppliedCommand } from "../message_log/log_event.ts";
+import type { Findings } from "../message_log/report/findings.ts";
+import { isJustStarted } from "../message_log/fold/host_contract/watcher.ts";
+import type { AppliedCommand } from "../message_log/events/log_event.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { nodeOf, type RunEvent } from "./run_events.ts";
 

@@ -5,10 +5,10 @@ import type { Node } from "../../../core/node.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
-import { isEmpty } from "../message_log/join/process_log.ts";
-import { MAX_TICKS } from "../message_log/native/log_reader.ts";
-import { LogWriter } from "../message_log/native/log_writer.ts";
-import { Message } from "../message_log/native/message.ts";
+import { isEmpty } from "../message_log/parse/process_log.ts";
+import { MAX_TICKS } from "../message_log/formats/native/log_reader.ts";
+import { LogWriter } from "../message_log/formats/native/log_writer.ts";
+import { Message } from "../message_log/formats/native/message.ts";
 import { nodeOf, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
 
 export interface LogStyle {

@@ -19,14 +19,19 @@
  *
  * @module
  */
-export { Effect } from "./native/effect.ts";
-export { Message } from "./native/message.ts";
-export { Node } from "./native/node.ts";
+export { Effect } from "./formats/native/effect.ts";
+export { Message } from "./formats/native/message.ts";
+export { Node } from "./formats/native/node.ts";
 export { checkMessage } from "../checks/safety/check_message.ts";
 export { type Evidence, initialEvidence, type SafetyAssumptions } from "../checks/safety/evidence.ts";
 export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
-export type { LogFormat } from "./formats.ts";
-export type { LogReport, LogViolation } from "./report.ts";
+export type { LogFormat } from "./events/format_traits.ts";
+export type { LogReport, LogViolation } from "./report/report.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";
-export { type NumberedLogOptions, type RecordedLog, recordLog, type RecordLogOptions } from "./native/record_log.ts";
+export {
+  type NumberedLogOptions,
+  type RecordedLog,
+  recordLog,
+  type RecordLogOptions,
+} from "./formats/native/record_log.ts";

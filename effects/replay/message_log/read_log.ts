@@ -13,21 +13,21 @@ import { RecordingError } from "../recording/record.ts";
 import type { Reducer } from "../recording/run.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { chooseReader, NoMessages, noMessagesError } from "./choose_reader.ts";
-import type { Findings, Note } from "./findings.ts";
-import { describeMissingVoters } from "./missing_voters.ts";
-import { countsTermsFromZero, withoutDebugOutput } from "./foreign/resolve_rpcs.ts";
+import { chooseReader, NoMessages, noMessagesError } from "./classify/choose_reader.ts";
+import type { Findings, Note } from "./report/findings.ts";
+import { describeMissingVoters } from "./report/missing_voters.ts";
+import { countsTermsFromZero, withoutDebugOutput } from "./formats/foreign/resolve_rpcs.ts";
 import { joinLogs } from "./join/join_logs.ts";
-import { EVENTS_PER_CALL, type JoinHooks, processLogsOf } from "./join/process_log.ts";
-import { type Events, NodeNames } from "./log_event.ts";
-import { LogReader } from "./native/log_reader.ts";
-import type { Node } from "./native/node.ts";
-import { StatedLogs } from "./native/stated_logs.ts";
-import { type ParsedFile, parseForeign, parseNative } from "./parse_log.ts";
+import { EVENTS_PER_CALL, type JoinHooks, processLogsOf } from "./parse/process_log.ts";
+import { type Events, NodeNames } from "./events/log_event.ts";
+import { LogReader } from "./formats/native/log_reader.ts";
+import type { Node } from "./formats/native/node.ts";
+import { StatedLogs } from "./formats/native/stated_logs.ts";
+import { type ParsedFile, parseForeign, parseNative } from "./parse/parse_log.ts";
 import { type FileSet, type HooksFor, type ReplayedLog, replayFiles } from "./replay_files.ts";
-import type { LogReport } from "./report.ts";
-import { patternOf } from "./saved/file_names.ts";
-import { findLogs, type FoundLogs } from "./saved/rotation.ts";
+import type { LogReport } from "./report/report.ts";
+import { patternOf } from "./lines/file_names.ts";
+import { findLogs, type FoundLogs } from "./runs/rotation.ts";
 import {
   type FilePass,
   type LogSource,
@@ -35,13 +35,13 @@ import {
   type Passes,
   runPasses,
   type SavedLog,
-} from "./saved/saved_log.ts";
-import { writersOf } from "./sections.ts";
-import { withSeparateRuns } from "./separate_runs.ts";
-import { withRecorders } from "./numbered/mixed_runs.ts";
-import { describeUnreadable, type NumberedLogs, readNumbered } from "./numbered/read_numbered.ts";
+} from "./lines/saved_log.ts";
+import { writersOf } from "./join/sections.ts";
+import { withSeparateRuns } from "./runs/separate_runs.ts";
+import { withRecorders } from "./runs/mixed_runs.ts";
+import { describeUnreadable, type NumberedLogs, readNumbered } from "./parse/numbered/read_numbered.ts";
 
-export type { LineBatches, LogSource, OpenLines } from "./saved/saved_log.ts";
+export type { LineBatches, LogSource, OpenLines } from "./lines/saved_log.ts";
 
 export interface ReadLogOptions {
   /** The reducer to use. Default: the core's. */

@@ -3,10 +3,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { attemptNow, type Problem } from "../../runtime/problem.ts";
-import type { Findings } from "./findings.ts";
-import { kindOfState } from "./log_fold.ts";
-import type { Message } from "./native/message.ts";
-import type { Node } from "./native/node.ts";
+import type { Findings } from "./report/findings.ts";
+import { kindOfState } from "./fold/log_fold.ts";
+import type { Message } from "./formats/native/message.ts";
+import type { Node } from "./formats/native/node.ts";
 import { replayText } from "./read_log.ts";
 import type { HooksFor } from "./replay_files.ts";
 

@@ -8,16 +8,16 @@ import { PackedNumbers } from "../common/packed_numbers.ts";
 import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
-import type { Node } from "./native/node.ts";
-import type { LogStory } from "./check_log.ts";
-import { noMessagesError } from "./choose_reader.ts";
-import type { Findings } from "./findings.ts";
-import { isHostHint } from "./hints/host_contract/host_check.ts";
-import { RecentSteps } from "./hints/host_contract/recent_steps.ts";
-import type { LogEvent } from "./log_event.ts";
-import { kindOfState, type LoggedState, type LogStep } from "./log_fold.ts";
+import type { Node } from "./formats/native/node.ts";
+import type { LogStory } from "./check/check_log.ts";
+import { noMessagesError } from "./classify/choose_reader.ts";
+import type { Findings } from "./report/findings.ts";
+import { isHostHint } from "./fold/host_contract/host_check.ts";
+import { RecentSteps } from "./fold/host_contract/recent_steps.ts";
+import type { LogEvent } from "./events/log_event.ts";
+import { kindOfState, type LoggedState, type LogStep } from "./fold/log_fold.ts";
 import { type LogSource, replayLogs } from "./read_log.ts";
-import type { LogReport } from "./report.ts";
+import type { LogReport } from "./report/report.ts";
 
 /** The recording of one node in a log. */
 export interface LoggedNode {

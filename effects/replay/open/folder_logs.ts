@@ -7,10 +7,10 @@ import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/saved/file_names.ts";
-import { type Opening, openingOf } from "../message_log/saved/opening.ts";
-import { runPasses, SavedLog } from "../message_log/saved/saved_log.ts";
-import { hasLogHeader, kindOfFile } from "./file_kind.ts";
+import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
+import { type Opening, openingOf } from "../message_log/classify/opening.ts";
+import { runPasses, SavedLog } from "../message_log/lines/saved_log.ts";
+import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
 import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 

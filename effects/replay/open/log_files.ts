@@ -5,8 +5,8 @@ import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
 import { decodeLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import { LineRestorer } from "../message_log/saved/restore_lines.ts";
-import { contentHead } from "./file_kind.ts";
+import { LineRestorer } from "../message_log/lines/restore_lines.ts";
+import { contentHead } from "../message_log/classify/file_kind.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;

@@ -5,7 +5,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { readRecording } from "../recording/reader.ts";
 import { sequenceOf } from "../recording/segment_name.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
-import { hasLogHeader, kindOfFile } from "./file_kind.ts";
+import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
 /** The subdirectory of a data directory that `start` records into. */

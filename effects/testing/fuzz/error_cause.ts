@@ -9,9 +9,9 @@ import {
   until,
 } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
-import { possible } from "../../replay/message_log/hints/bugs.ts";
-import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
-import type { Hint } from "../../replay/message_log/log_event.ts";
+import { possible } from "../../replay/message_log/check/hints/bugs.ts";
+import { evidenceOf } from "../../replay/message_log/check/hints/hint.ts";
+import type { Hint } from "../../replay/message_log/events/log_event.ts";
 import type { Thrown } from "./cluster.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";

@@ -4,11 +4,11 @@ import { isCampaign, isFromLeader, type Transit } from "../../replay/checks/caus
 import { isObject } from "../../json/struct.ts";
 import { NO_DIAGNOSIS } from "../../replay/checks/diagnosis.ts";
 import type { FoundViolation } from "../../replay/checks/safety/violation.ts";
-import { evidenceOf } from "../../replay/message_log/hints/hint.ts";
-import type { HintFacts } from "../../replay/message_log/hints/hint_facts.ts";
-import type { Mistake } from "../../replay/message_log/hints/host_contract/mistake_facts.ts";
-import { breachOf, describeMistake, diagnoseMistake } from "../../replay/message_log/hints/host_contract/mistakes.ts";
-import { ERROR_TYPES, hintKindOf } from "../../replay/message_log/hints/host_contract/rules.ts";
+import { evidenceOf } from "../../replay/message_log/check/hints/hint.ts";
+import type { HintFacts } from "../../replay/message_log/check/hints/hint_facts.ts";
+import type { Mistake } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
+import { breachOf, describeMistake, diagnoseMistake } from "../../replay/message_log/fold/host_contract/mistakes.ts";
+import { ERROR_TYPES, hintKindOf } from "../../replay/message_log/fold/host_contract/rules.ts";
 import { entryTermsIn, findHostMistake, hasOverwrite } from "./host_evidence.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";

@@ -2,10 +2,10 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../replay/common/message_origin.ts";
-import { isOwnDelivery } from "../../replay/message_log/foreign/own_delivery.ts";
-import { ForeignReader } from "../../replay/message_log/foreign/foreign_reader.ts";
-import { isUnreadable, type LogEvent } from "../../replay/message_log/log_event.ts";
-import type { RpcResponse } from "../../replay/message_log/logged_rpc.ts";
+import { isOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
+import { ForeignReader } from "../../replay/message_log/formats/foreign/foreign_reader.ts";
+import { isUnreadable, type LogEvent } from "../../replay/message_log/events/log_event.ts";
+import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";
 import type { Moment } from "./schedule.ts";
 
 function messageOf(happened: LogEvent["happened"] | undefined): Message | null {

@@ -15,9 +15,9 @@ import {
   type Transit,
 } from "../../replay/checks/causes/history.ts";
 import { entryOf } from "../../replay/common/entry_of.ts";
-import { COMMAND } from "../../replay/message_log/driven/driven_run.ts";
-import { majorityOf } from "../../replay/message_log/hints/hint.ts";
-import type { RpcResponse } from "../../replay/message_log/logged_rpc.ts";
+import { COMMAND } from "../../replay/message_log/formats/test_output/driven_run.ts";
+import { majorityOf } from "../../replay/message_log/check/hints/hint.ts";
+import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";
 import type { Cluster } from "./cluster.ts";
 import { readable } from "./readable.ts";
 import type { Envelope } from "./transcript.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { Message } from "../../replay/message_log/native/message.ts";
+import { Message } from "../../replay/message_log/formats/native/message.ts";
 import { isObject } from "../../json/struct.ts";
 import { fieldsOf, flagsOf, isPeerType, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 

@@ -4,9 +4,9 @@
 // run, and the stalls that show only if losses, proposals or applied commands are known. `hints/kinds.ts` words them all.
 import { isFromLeader, type Transit } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
-import type { FoundHint } from "../../replay/message_log/hints/hint_facts.ts";
-import { HANDLER_HINTS, hintOf } from "../../replay/message_log/hints/kinds.ts";
-import type { Hint } from "../../replay/message_log/log_event.ts";
+import type { FoundHint } from "../../replay/message_log/check/hints/hint_facts.ts";
+import { HANDLER_HINTS, hintOf } from "../../replay/message_log/check/hints/kinds.ts";
+import type { Hint } from "../../replay/message_log/events/log_event.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { Cluster } from "./cluster.ts";

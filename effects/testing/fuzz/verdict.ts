@@ -4,11 +4,11 @@ import { causeIds, causeLine, describeDiagnosis } from "../../replay/checks/diag
 import type { GapKind } from "../../replay/checks/safety/gaps.ts";
 import type { SafetyRule } from "../../replay/checks/safety/rules.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
-import { withCauses } from "../../replay/message_log/causes.ts";
-import { describeGap } from "../../replay/message_log/describe_gap.ts";
-import type { Findings } from "../../replay/message_log/findings.ts";
+import { withCauses } from "../../replay/message_log/report/causes.ts";
+import { describeGap } from "../../replay/message_log/report/describe_gap.ts";
+import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
-import { describeFindings } from "../../replay/message_log/report.ts";
+import { describeFindings } from "../../replay/message_log/report/report.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import { nodesInWords } from "../../runtime/words.ts";

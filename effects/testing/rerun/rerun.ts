@@ -1,8 +1,8 @@
 // Chooses the part of a message log that `rerun` repeats, and refuses a log that cannot test a host.
 import type { Bytes } from "../../../core/entry.ts";
-import type { Findings } from "../../replay/message_log/findings.ts";
-import type { HostHint } from "../../replay/message_log/hints/host_contract/host_check.ts";
-import { isSameState } from "../../replay/message_log/native/log_writer.ts";
+import type { Findings } from "../../replay/message_log/report/findings.ts";
+import type { HostHint } from "../../replay/message_log/fold/host_contract/host_check.ts";
+import { isSameState } from "../../replay/message_log/formats/native/log_writer.ts";
 import { type ScannedStep, scanWithFindings } from "../../replay/message_log/scan_log.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { reasonOf } from "../../runtime/problem.ts";

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
-import { describeReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 import { LANDING, RELEASE } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";

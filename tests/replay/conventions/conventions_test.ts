@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import type { LogReport } from "../../../effects/replay/message_log/mod.ts";
-import { isHandlerHint } from "../../../effects/replay/message_log/hints/kinds.ts";
+import { isHandlerHint } from "../../../effects/replay/message_log/check/hints/kinds.ts";
 import { LANDING, RELEASE } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { PLAIN, randomConvention, reportOn } from "./conventions.ts";

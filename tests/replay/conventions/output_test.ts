@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
-import { describeReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 import { eventsIn, violationsIn } from "../foreign/samples.ts";
 import { LANDING } from "../../support/tiers.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { describeReport, type LogReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport, type LogReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 
 type Position = { readonly index: number; readonly term: number };

@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
-import { Node } from "../../../effects/replay/message_log/native/node.ts";
+import { Node } from "../../../effects/replay/message_log/formats/native/node.ts";
 import { describeNoVote } from "../../../effects/replay/common/describe.ts";
 import { readNode, writeNode } from "../../../effects/runtime/wire/node.ts";
 import { decode } from "../../../effects/runtime/wire/reader.ts";

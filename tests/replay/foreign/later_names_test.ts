@@ -1,7 +1,7 @@
 // A field name that was added after 0.8.0 fills a gap, and never changes how a readable message is read.
 import { assertEquals, assertGreater } from "@std/assert";
-import { ForeignReader } from "../../../effects/replay/message_log/foreign/foreign_reader.ts";
-import { LATER_NAMES, NAMES } from "../../../effects/replay/message_log/foreign/rpc_fields.ts";
+import { ForeignReader } from "../../../effects/replay/message_log/formats/foreign/foreign_reader.ts";
+import { LATER_NAMES, NAMES } from "../../../effects/replay/message_log/formats/foreign/rpc_fields.ts";
 import { releaseTest } from "../../support/tiers.ts";
 
 type Struct = Readonly<Record<string, unknown>>;

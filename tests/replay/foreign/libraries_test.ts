@@ -1,7 +1,7 @@
 /** Reading raft-rs, etcd's transcripts, and the default logs of etcd and hashicorp/raft. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { timeOf } from "../../../effects/replay/message_log/foreign/timestamp.ts";
+import { timeOf } from "../../../effects/replay/message_log/formats/foreign/timestamp.ts";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import {

@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { explainLoggedTerms, loggedTerms } from "../../../effects/replay/explain/logged.ts";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { describeReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 import { etcdElection, eventsIn, violationsIn } from "./samples.ts";
 import { LANDING } from "../../support/tiers.ts";

@@ -1,7 +1,7 @@
 // Records three hosts of `own_host.ts` through a story that shows most of their mistakes.
 import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../core/mod.ts";
-import type { Breach } from "../../../effects/replay/message_log/hints/host_contract/rules.ts";
+import type { Breach } from "../../../effects/replay/message_log/fold/host_contract/rules.ts";
 import { type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../core/mod.ts";
-import { type Breach, BREACHES } from "../../../effects/replay/message_log/hints/host_contract/rules.ts";
+import { type Breach, BREACHES } from "../../../effects/replay/message_log/fold/host_contract/rules.ts";
 import { checkLog, type LogReport, type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { fuzzRaft } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";

@@ -1,6 +1,6 @@
 /** A check is called partial only if it is, and following its advice gives a full one. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { REMEDIES } from "../../../effects/replay/message_log/describe_gap.ts";
+import { REMEDIES } from "../../../effects/replay/message_log/report/describe_gap.ts";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";

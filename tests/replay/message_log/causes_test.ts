@@ -1,10 +1,10 @@
 /** A cause is printed only if the run supports it, judged by the order of sending. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { causeIds, describeDiagnosis, diagnose, type Support } from "../../../effects/replay/checks/diagnosis.ts";
-import { withCauses } from "../../../effects/replay/message_log/causes.ts";
+import { withCauses } from "../../../effects/replay/message_log/report/causes.ts";
 import { checkMessage, initialEvidence } from "../../../effects/replay/message_log/mod.ts";
 import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";
-import { describeFindings } from "../../../effects/replay/message_log/report.ts";
+import { describeFindings } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 
 const START = "# 0 ms: fuzz logs every delivery and every crash, in order";

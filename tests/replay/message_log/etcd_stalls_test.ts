@@ -3,8 +3,8 @@ import { assertEquals } from "@std/assert";
 import { withEtcdStalls, withEtcdTrust } from "../../../core/etcd_quirks.ts";
 import { bootstrap, NODE_OPTIONS } from "../../../core/mod.ts";
 import { foldLog, Node } from "../../../effects/replay/message_log/mod.ts";
-import { LogReader } from "../../../effects/replay/message_log/native/log_reader.ts";
-import { LogWriter } from "../../../effects/replay/message_log/native/log_writer.ts";
+import { LogReader } from "../../../effects/replay/message_log/formats/native/log_reader.ts";
+import { LogWriter } from "../../../effects/replay/message_log/formats/native/log_writer.ts";
 import { node as recordedNode } from "../../../effects/replay/recording/json_node.ts";
 import { right } from "../../support/either.ts";
 

@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { linesOfSentences } from "../../../effects/replay/common/sentence.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { describeReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { elect, goTest, kv, staleVote, traced } from "./tinykv_lines.ts";

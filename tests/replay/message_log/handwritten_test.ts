@@ -2,7 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { LogReader } from "../../../effects/replay/message_log/native/log_reader.ts";
+import { LogReader } from "../../../effects/replay/message_log/formats/native/log_reader.ts";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";

@@ -2,10 +2,10 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { LogFold } from "../../../effects/replay/message_log/log_fold.ts";
-import { LogSummary } from "../../../effects/replay/message_log/log_summary.ts";
+import { LogFold } from "../../../effects/replay/message_log/fold/log_fold.ts";
+import { LogSummary } from "../../../effects/replay/message_log/report/log_summary.ts";
 import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
-import { LogReader } from "../../../effects/replay/message_log/native/log_reader.ts";
+import { LogReader } from "../../../effects/replay/message_log/formats/native/log_reader.ts";
 import { left, right } from "../../support/either.ts";
 
 const HEADER = { nodes: [1, 2, 3] };

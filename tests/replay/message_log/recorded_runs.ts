@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { Log, type Message, type Node, type NodeId, step } from "../../../core/mod.ts";
 import { type RecordedLog, recordLog, type RecordLogOptions } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import type { LogReport } from "../../../effects/replay/message_log/report.ts";
+import type { LogReport } from "../../../effects/replay/message_log/report/report.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { Reducer } from "../../core/cluster/cluster.ts";

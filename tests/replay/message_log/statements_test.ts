@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { describeReport } from "../../../effects/replay/message_log/report.ts";
+import { describeReport } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { randomFrom } from "../conventions/runs.ts";

@@ -4,10 +4,10 @@ import {
   type RecordedLog,
   type RecordLogOptions,
   recordWith,
-} from "../../../effects/replay/message_log/native/record_log.ts";
-import { withMarker } from "../../../effects/replay/message_log/native/marker.ts";
-import { Numbering } from "../../../effects/replay/message_log/native/numbering.ts";
-import type { LogReport } from "../../../effects/replay/message_log/report.ts";
+} from "../../../effects/replay/message_log/formats/native/record_log.ts";
+import { withMarker } from "../../../effects/replay/message_log/formats/native/marker.ts";
+import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
+import type { LogReport } from "../../../effects/replay/message_log/report/report.ts";
 import { groupBy } from "../../../effects/runtime/group_by.ts";
 import { randomName, seededRandom } from "../../../effects/runtime/random/random.ts";
 import { type Files, type Mistake, type RecordedRun, recordRun } from "../message_log/recorded_runs.ts";

@@ -2,7 +2,7 @@
 // commands. Default logs show only elections, so there the leader changes all the time.
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type PeerMessage, proposal } from "../../../core/mod.ts";
 import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
-import type { LogStep } from "../../../effects/replay/message_log/log_fold.ts";
+import type { LogStep } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { etcdJson, etcdText } from "../foreign/go_formats.ts";

@@ -5,7 +5,7 @@
 // So the hint must come from the same recorded line, and its node must have been through the same things.
 import * as E from "fp-ts/lib/Either.js";
 import { step } from "../../../../core/step.ts";
-import { lineOf } from "../../message_log/hints/host_contract/host_check.ts";
+import { lineOf } from "../../message_log/fold/host_contract/host_check.ts";
 import { findingsIn } from "../../message_log/read_log.ts";
 import type { Reducer } from "../../recording/run.ts";
 import type { Tries } from "../minimize.ts";

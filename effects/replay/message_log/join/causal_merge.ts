@@ -15,12 +15,12 @@ import { pushTo } from "../../common/push_to.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import type { Reducer } from "../../recording/run.ts";
-import { type LogEvent, peerMessageOf } from "../log_event.ts";
-import { LogFold, type LogStep } from "../log_fold.ts";
-import { COMPARED_TYPES } from "../reducer_check.ts";
+import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { LogFold, type LogStep } from "../fold/log_fold.ts";
+import { COMPARED_TYPES } from "../check/reducer_check.ts";
 import { HoleFinder, type Holes } from "./holes.ts";
 import type { MergedOrder } from "./merged_order.ts";
-import type { Life } from "./outline.ts";
+import type { Life } from "../runs/outline.ts";
 import {
   confirmsWrite,
   dataDigestOf,
@@ -29,7 +29,7 @@ import {
   isEmpty,
   type JoinHooks,
   type ProcessLog,
-} from "./process_log.ts";
+} from "../parse/process_log.ts";
 
 /** How well the logs confirm each other. */
 export class Agreement {

@@ -9,13 +9,13 @@ import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isSelfAddressed } from "../../common/message_origin.ts";
-import { Membership } from "../hints/host_contract/membership.ts";
-import { describeMistake } from "../hints/host_contract/mistakes.ts";
-import { OverdueReports } from "../hints/host_contract/overdue.ts";
-import { type Finding, isJustStarted, type Watcher } from "../hints/host_contract/watcher.ts";
-import { WrongReports } from "../hints/host_contract/wrong_reports.ts";
-import type { LogStep } from "../log_fold.ts";
-import type { ProcessLog, Seam } from "./process_log.ts";
+import { Membership } from "../fold/host_contract/membership.ts";
+import { describeMistake } from "../fold/host_contract/mistakes.ts";
+import { OverdueReports } from "../fold/host_contract/overdue.ts";
+import { type Finding, isJustStarted, type Watcher } from "../fold/host_contract/watcher.ts";
+import { WrongReports } from "../fold/host_contract/wrong_reports.ts";
+import type { LogStep } from "../fold/log_fold.ts";
+import type { ProcessLog, Seam } from "../parse/process_log.ts";
 
 export interface Hole {
   readonly file: number;

@@ -6,16 +6,16 @@ import { entryOf } from "../../common/entry_of.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
-import { type Events, type LogEvent, peerMessageOf } from "../log_event.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
-import { type Cluster, findClusters, livesInOrder } from "./find_clusters.ts";
+import { type Cluster, findClusters, livesInOrder } from "../runs/find_clusters.ts";
 import type { Hole, Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
-import { type Life, Outline, outlinesOf } from "./outline.ts";
-import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "./process_log.ts";
-import { orderOfProcesses } from "./process_order.ts";
-import type { NumberedRun } from "../hints/host_contract/lost_steps.ts";
-import { isNumbered } from "./numbered_runs.ts";
+import { type Life, Outline, outlinesOf } from "../runs/outline.ts";
+import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "../parse/process_log.ts";
+import { orderOfProcesses } from "../runs/process_order.ts";
+import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
+import { isNumbered } from "../runs/numbered_runs.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {

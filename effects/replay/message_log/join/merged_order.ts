@@ -1,8 +1,8 @@
 // The order in which the events of several logs are merged, in about two bytes per event.
 import { LazyList } from "../../common/lazy_list.ts";
 import { PackedNumbers } from "../../common/packed_numbers.ts";
-import type { Events, LogEvent } from "../log_event.ts";
-import type { ProcessLog } from "./process_log.ts";
+import type { Events, LogEvent } from "../events/log_event.ts";
+import type { ProcessLog } from "../parse/process_log.ts";
 
 type Source = Pick<ProcessLog, "events" | "file">;
 

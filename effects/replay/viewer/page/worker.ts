@@ -4,9 +4,9 @@ import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../edit/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
-import { decodeAnyMessage } from "../../message_log/native/any_message.ts";
-import type { NodeNames } from "../../message_log/log_event.ts";
-import type { LogReport } from "../../message_log/report.ts";
+import { decodeAnyMessage } from "../../message_log/formats/native/any_message.ts";
+import type { NodeNames } from "../../message_log/events/log_event.ts";
+import type { LogReport } from "../../message_log/report/report.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
 import {

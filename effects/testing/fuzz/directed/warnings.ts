@@ -10,7 +10,7 @@ import {
   diagnose,
   type Diagnosis,
 } from "../../../replay/checks/diagnosis.ts";
-import { possible } from "../../../replay/message_log/hints/bugs.ts";
+import { possible } from "../../../replay/message_log/check/hints/bugs.ts";
 import { readable } from "../readable.ts";
 import type { Sent, Traffic } from "./traffic.ts";
 

@@ -2,9 +2,9 @@
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Transit } from "../../../replay/checks/causes/history.ts";
 import { LazyList } from "../../../replay/common/lazy_list.ts";
-import { findFacts } from "../../../replay/message_log/hints/find_hints.ts";
-import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/hints/hint_facts.ts";
-import type { LogEvent } from "../../../replay/message_log/log_event.ts";
+import { findFacts } from "../../../replay/message_log/check/hints/find_hints.ts";
+import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/check/hints/hint_facts.ts";
+import type { LogEvent } from "../../../replay/message_log/events/log_event.ts";
 import type { ObservedRun } from "../observed_run.ts";
 
 /** A pattern counts once it has repeated this often. */

@@ -11,7 +11,7 @@ import {
   isReplication,
   type Transit,
 } from "../../../replay/checks/causes/history.ts";
-import type { FoundHint, HintFacts } from "../../../replay/message_log/hints/hint_facts.ts";
+import type { FoundHint, HintFacts } from "../../../replay/message_log/check/hints/hint_facts.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { findIn, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";
 

@@ -1,0 +1,75 @@
+// Derives leaders, campaigns and votes from events. Logs show each of them in several ways: as a message that is sent or
+// delivered, as a node's report of its role, or as a remark.
+import type { EntryId, NodeId } from "../../../../../core/entry.ts";
+import { type LogEvent, messageOf, type RefusalReason } from "../../events/log_event.ts";
+import { isFromLeader } from "./hint.ts";
+
+/** A leader's term, with the first event that shows it. */
+export interface Reign extends Pick<LogEvent, "at" | "line"> {
+  readonly leader: NodeId;
+  /** 0 if the line does not give it. */
+  readonly term: number;
+}
+
+export function leaderOf(event: LogEvent): Reign | null {
+  const { at, happened, line, node } = event;
+  const message = messageOf(event);
+  if (message !== null) return isFromLeader(message) ? { leader: message.from, term: message.term, line, at } : null;
+  const { role, term = 0, leader = 0 } = "status" in happened ? happened.status : {};
+  return leader === 0 && role !== "leader" ? null : { leader: leader || node, term, line, at };
+}
+
+/** Extends a list of the leaders in the order of their terms. A late message of an earlier leader begins no reign. */
+export function addReign(reigns: Reign[], event: LogEvent): void {
+  const reign = leaderOf(event);
+  if (reign !== null && reign.term > (reigns.at(-1)?.term ?? 0)) reigns.push(reign);
+}
+
+export interface Campaign {
+  readonly candidate: NodeId;
+  /** 0 unless the event shows a campaign for real votes. */
+  readonly term: number;
+  /** How the event shows the campaign. Each sign appears at most once per campaign. */
+  readonly sign: string;
+  readonly request?: { readonly to: NodeId; readonly last: EntryId; readonly isDelivered: boolean };
+}
+
+export function campaignOf(event: LogEvent): Campaign | null {
+  const { happened, node } = event;
+  const [message, isDelivered] = [messageOf(event), "message" in happened];
+  if (message?.type === "RequestVote" || message?.type === "RequestPreVote") {
+    const { from: candidate, last, to, type } = message;
+    const term = type === "RequestVote" ? message.term : 0;
+    return { candidate, term, sign: `${type} ${to} ${isDelivered}`, request: { to, last, isDelivered } };
+  }
+  if ("message" in happened && happened.message.type === "Campaign") {
+    return { candidate: node, term: 0, sign: "timeout" };
+  }
+  if ("remark" in happened && happened.remark.type === "refusedVote") {
+    return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
+  }
+  const { role, term = 0 } = "status" in happened ? happened.status : {};
+  if (role !== "candidate" && role !== "preCandidate") return null;
+  return { candidate: node, term: role === "candidate" ? term : 0, sign: role };
+}
+
+export interface Vote {
+  readonly voter: NodeId;
+  readonly candidate: NodeId;
+  /** 0 for a pre-vote, and if the line does not give it. */
+  readonly term: number;
+  readonly verdict: "granted" | "refused" | RefusalReason;
+  readonly isDelivered: boolean;
+}
+
+export function voteOf(event: LogEvent): Vote | null {
+  const { happened, node } = event;
+  if ("remark" in happened && happened.remark.type === "refusedVote") {
+    return { voter: node, candidate: happened.remark.peer, term: 0, verdict: happened.remark.why, isDelivered: false };
+  }
+  const message = messageOf(event);
+  if (message?.type !== "RequestVoteResponse" && message?.type !== "RequestPreVoteResponse") return null;
+  const { from: voter, granted, to: candidate, type } = message;
+  const term = type === "RequestVoteResponse" ? message.term : 0;
+  return { voter, candidate, term, verdict: granted ? "granted" : "refused", isDelivered: "message" in happened };
+}

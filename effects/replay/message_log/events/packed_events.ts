@@ -1,0 +1,315 @@
+// Stores events as rows of integers. The checker makes many passes over a log, and as objects a million RPCs take over
+// a gigabyte. A line of `recordLog` takes about ten bytes here.
+//
+// Most events differ from an earlier one only in their line, time, terms, indexes and entries. A row holds those, and
+// refers to the earlier event, its template, for all other fields. A new field of a message, a reply or an RPC must get
+// a column, or be added to the values that select the template.
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry, EntryId } from "../../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../../core/message.ts";
+import { flagsOf } from "../../../runtime/wire/message_table.ts";
+import { isSameEntry } from "../../checks/invariants/entries.ts";
+import { LazyList } from "../../common/lazy_list.ts";
+import { PackedNumbers } from "../../common/packed_numbers.ts";
+import { LeftOut } from "../../recording/payload.ts";
+import { entryOf } from "../../common/entry_of.ts";
+import { detached, type Events, type LogEvent } from "./log_event.ts";
+import type { LoggedRpc, RpcRequest } from "./logged_rpc.ts";
+import type { MessageStore } from "./message_store.ts";
+
+/** Each follower gets a copy of an entry, and retries make more. They are shared within this range of indexes. */
+const RECENT_ENTRIES = 4_096;
+
+type Happened = LogEvent["happened"];
+
+interface Template extends Pick<LogEvent, "node" | "resembles" | "writer"> {
+  /** Null if the row's detail is the whole `happened`. */
+  readonly like: Happened | null;
+  readonly hasTime: boolean;
+  readonly hasCause: boolean;
+  /** Whether the fields of the message are in the store. */
+  readonly isStored: boolean;
+}
+
+/** A tree that finds a template by the values of its fields, one after the other. */
+interface Branch {
+  template: number | undefined;
+  readonly next: Map<unknown, Branch>;
+}
+
+function newBranch(): Branch {
+  return { template: undefined, next: new Map() };
+}
+
+/** A column that only some rows set. The others repeat the previous value, which takes no room. */
+class Column extends PackedNumbers {
+  #latest = 0;
+
+  set(row: number, value: number): void {
+    while (this.length < row) this.push(this.#latest);
+    this.push(this.#latest = value);
+  }
+}
+
+const NO_ENTRIES: readonly Entry[] = [];
+
+export class EventPacker {
+  #length = 0;
+  readonly #store: MessageStore | null;
+  readonly #templates: Template[] = [];
+  readonly #tree: Branch = newBranch();
+  /** The entries of appends, and whatever else is neither a number nor in the store. */
+  readonly #objects: unknown[] = [];
+  /** By row, where the log has them. */
+  readonly #ids: string[] = [];
+  /** By index modulo their number: the latest entries, and the latest lists that start there. */
+  readonly #recentEntries = new Map<number, Entry>();
+  readonly #recentLists = new Map<number, number>();
+
+  readonly #template = new Column();
+  /** The line minus the row, which rarely changes. */
+  readonly #lineOffset = new Column();
+  readonly #time = new Column();
+  readonly #causeLine = new Column();
+  readonly #term = new Column();
+  readonly #index = new Column();
+  readonly #logTerm = new Column();
+  readonly #commit = new Column();
+  readonly #answerTerm = new Column();
+  readonly #answerIndex = new Column();
+  /** A position in the objects, and an address in the store. */
+  readonly #detail = new Column();
+  readonly #address = new Column();
+
+  /**
+   * Entries and local inputs go into `store`. Without one they stay objects, which suits the formats that resend entries
+   * often and need many passes.
+   */
+  constructor(store: MessageStore | null = null) {
+    this.#store = store;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** The events so far. */
+  get events(): Events {
+    this.#store?.flush();
+    return new LazyList(this.#length, (row) => this.#read(row));
+  }
+
+  push({ at, causeLine, happened, line, node, resembles, writer }: LogEvent): void {
+    const row = this.#length;
+    const packed = this.#write(happened);
+    const kind = packed ?? this.#writeToStore(happened);
+    if (kind === null) this.#detail.set(row, this.#keep(happened));
+    const hasTime = at !== null;
+    const hasCause = causeLine !== undefined;
+    let branch = entryOf(this.#tree.next, 4 * node + 2 * Number(hasTime) + Number(hasCause), newBranch);
+    if (resembles !== undefined || writer !== undefined) {
+      branch = entryOf(branch.next, `${writer} ${resembles?.join()}`, newBranch);
+    }
+    for (const field of kind ?? []) branch = entryOf(branch.next, field, newBranch);
+    const like = kind === null ? null : happened;
+    branch.template ??=
+      this.#templates.push({ node, writer, resembles, like, hasTime, hasCause, isStored: kind !== packed }) - 1;
+    this.#template.set(row, branch.template);
+    this.#lineOffset.set(row, line - row);
+    if (hasTime) this.#time.set(row, at);
+    if (hasCause) this.#causeLine.set(row, causeLine);
+    if ("rpc" in happened && happened.rpc.id !== undefined) this.#ids[row] = detached(happened.rpc.id);
+    this.#length++;
+  }
+
+  /** Fills the row, and returns the values of the other fields. Returns null for a kind that has no columns. */
+  #write(happened: Happened): readonly unknown[] | null {
+    if ("rpc" in happened) return this.#writeRpc(happened.rpc);
+    const message = "message" in happened ? happened.message : "sent" in happened ? happened.sent : null;
+    const kind = message === null ? null : this.#writeMessage(message);
+    if ("sent" in happened) kind?.push("sent", happened.isDropped);
+    if (!("reply" in happened) || happened.reply === undefined) return kind;
+    const { isOnSameLine, isPositive, match, term } = happened.reply;
+    this.#answerTerm.set(this.#length, term);
+    this.#answerIndex.set(this.#length, match ?? 0);
+    kind?.push("reply", isPositive, isOnSameLine, match === null);
+    return kind;
+  }
+
+  #writeToStore(happened: Happened): readonly unknown[] | null {
+    if (!("message" in happened) || happened.reply !== undefined) return null;
+    const { message } = happened;
+    const address = this.#store?.add(message) ?? null;
+    if (address === null) return null;
+    this.#address.set(this.#length, address);
+    const kind: unknown[] = ["stored", message.type];
+    for (const name of flagsOf(message.type).names) kind.push(Reflect.get(message, name));
+    if (!("from" in message)) return kind;
+    this.#term.set(this.#length, message.term);
+    kind.push(message.from, message.to);
+    return kind;
+  }
+
+  #writeRpc(rpc: LoggedRpc): readonly unknown[] | null {
+    const { request, response } = rpc;
+    const kind = request === null ? [] : this.#writeMessage(request);
+    this.#answerTerm.set(this.#length, response?.term ?? 0);
+    this.#answerIndex.set(this.#length, response?.index?.value ?? 0);
+    kind?.push("rpc", response?.verdict, response?.answers, response?.index?.isMatch, response?.mayVoteIn);
+    kind?.push(rpc.form, rpc.stage, rpc.isSequential, rpc.lacksResponse, rpc.isChunk, rpc.noEntries, rpc.omitsPrev);
+    kind?.push(rpc.omitsTerm, rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
+    return kind;
+  }
+
+  #writeMessage(message: Message): unknown[] | null {
+    const row = this.#length;
+    switch (message.type) {
+      case "Append": {
+        const hasEntries = message.entries.length > 0;
+        if (hasEntries && this.#store !== null) return null;
+        this.#writePosition(message.term, message.prev);
+        this.#commit.set(row, message.commit);
+        if (hasEntries) this.#detail.set(row, this.#keepEntries(message.entries));
+        return [message.type, message.from, message.to, hasEntries];
+      }
+      case "AppendResponse":
+        this.#term.set(row, message.term);
+        this.#index.set(row, message.index);
+        if (O.isSome(message.hint)) {
+          this.#commit.set(row, message.hint.value.index);
+          this.#logTerm.set(row, message.hint.value.term);
+        }
+        return [message.type, message.from, message.to, O.isSome(message.hint)];
+      case "RequestVote":
+      case "RequestPreVote":
+        this.#writePosition(message.term, message.last);
+        return [message.type, message.from, message.to, message.transfer];
+      case "RequestVoteResponse":
+      case "RequestPreVoteResponse":
+        this.#term.set(row, message.term);
+        return [message.type, message.from, message.to, message.granted];
+      case "Heartbeat":
+        if (O.isSome(message.read)) return null;
+        this.#term.set(row, message.term);
+        this.#commit.set(row, message.commit);
+        return [message.type, message.from, message.to, message.waivesLease, message.leaseEndsOnDisconnect];
+      case "HeartbeatResponse":
+        if (O.isSome(message.read)) return null;
+        this.#term.set(row, message.term);
+        return [message.type, message.from, message.to];
+      case "Persisted":
+        if (O.isSome(message.snapshot)) return null;
+        this.#writePosition(message.term, message.last);
+        return [message.type];
+      case "Applied":
+        this.#index.set(row, message.index);
+        return [message.type];
+      default:
+        return null;
+    }
+  }
+
+  #writePosition(term: number, position: EntryId): void {
+    this.#term.set(this.#length, term);
+    this.#index.set(this.#length, position.index);
+    this.#logTerm.set(this.#length, position.term);
+  }
+
+  #keep(value: unknown): number {
+    return this.#objects.push(value) - 1;
+  }
+
+  #keepEntries(entries: readonly Entry[]): number {
+    const shared = entries.map((entry) => {
+      const known = this.#recentEntries.get(entry.index % RECENT_ENTRIES);
+      if (known !== undefined && isCopy(known, entry)) return known;
+      this.#recentEntries.set(entry.index % RECENT_ENTRIES, entry);
+      return entry;
+    });
+    const slot = entries[0].index % RECENT_ENTRIES;
+    let reference = this.#recentLists.get(slot) ?? -1;
+    const known = this.#objects[reference] as readonly Entry[] | undefined;
+    if (known?.length !== shared.length || shared.some((entry, i) => entry !== known[i])) {
+      this.#recentLists.set(slot, reference = this.#keep(shared));
+    }
+    return reference;
+  }
+
+  #read(row: number): LogEvent {
+    const { hasCause, hasTime, isStored, like, node, resembles, writer } = this.#templates[this.#template.get(row)];
+    const happened = like === null
+      ? this.#objects[this.#detail.get(row)] as Happened
+      : isStored && "message" in like
+      ? { message: this.#readStored(like.message, row) }
+      : this.#readHappened(like, row);
+    const at = hasTime ? this.#time.get(row) : null;
+    const causeLine = hasCause ? this.#causeLine.get(row) : undefined;
+    return { node, at, line: this.#lineOffset.get(row) + row, writer, causeLine, resembles, happened };
+  }
+
+  #readStored(like: Message, row: number): Message {
+    const header = "from" in like ? { ...like, term: this.#term.get(row) } : like;
+    return this.#store?.read(header, this.#address.get(row)) ?? like;
+  }
+
+  #readHappened(like: Happened, row: number): Happened {
+    if ("message" in like) {
+      const message = this.#readMessage(like.message, row);
+      if (like.reply === undefined) return { message };
+      const { isOnSameLine, isPositive } = like.reply;
+      const match = like.reply.match === null ? null : this.#answerIndex.get(row);
+      return { message, reply: { term: this.#answerTerm.get(row), isPositive, match, isOnSameLine } };
+    }
+    if ("sent" in like) return { ...like, sent: this.#readMessage(like.sent, row) as PeerMessage };
+    if (!("rpc" in like)) return like;
+    const { request, response } = like.rpc;
+    return {
+      rpc: {
+        ...like.rpc,
+        request: request && this.#readMessage(request, row) as RpcRequest,
+        response: response && {
+          ...response,
+          term: this.#answerTerm.get(row),
+          index: response.index && { ...response.index, value: this.#answerIndex.get(row) },
+        },
+        id: this.#ids[row],
+      },
+    };
+  }
+
+  #readMessage(like: Message, row: number): Message {
+    if (like.type === "Applied") return { type: "Applied", index: this.#index.get(row) };
+    const term = this.#term.get(row);
+    switch (like.type) {
+      case "Append": {
+        const entries = like.entries.length === 0 ? NO_ENTRIES : this.#objects[this.#detail.get(row)] as Entry[];
+        return { ...like, term, prev: this.#readPosition(row), entries, commit: this.#commit.get(row) };
+      }
+      case "AppendResponse": {
+        const hint = O.isNone(like.hint)
+          ? O.none
+          : O.some({ index: this.#commit.get(row), term: this.#logTerm.get(row) });
+        return { ...like, term, index: this.#index.get(row), hint };
+      }
+      case "RequestVote":
+      case "RequestPreVote":
+        return { ...like, term, last: this.#readPosition(row) };
+      case "Heartbeat":
+        return { ...like, term, commit: this.#commit.get(row) };
+      case "Persisted":
+        return { type: "Persisted", term, last: this.#readPosition(row), snapshot: O.none };
+      default:
+        return "from" in like ? { ...like, term } : like;
+    }
+  }
+
+  #readPosition(row: number): EntryId {
+    return { index: this.#index.get(row), term: this.#logTerm.get(row) };
+  }
+}
+
+/** A payload that was left out has only zeros, so its bytes do not identify it. */
+function isCopy(a: Entry, b: Entry): boolean {
+  const isLeftOut = a.data instanceof LeftOut || b.data instanceof LeftOut;
+  return a.size === b.size && isSameEntry(a, b) && (a.data === b.data || !isLeftOut);
+}

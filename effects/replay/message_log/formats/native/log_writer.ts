@@ -1,0 +1,83 @@
+// Writes a message log, line by line.
+import * as E from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
+import type { NodeId } from "../../../../../core/entry.ts";
+import { withoutMarks } from "../../../../../core/etcd_quirks.ts";
+import { DEFAULT_OPTIONS, type Options } from "../../../../../core/options.ts";
+import { bootstrap } from "../../../../../core/start.ts";
+import { anyNumber } from "../../../../json/values.ts";
+import { versionFor } from "./log_line.ts";
+import { Message } from "./message.ts";
+import { Node } from "./node.ts";
+
+/** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
+export class LogWriter {
+  /** The first node, if the header names its voters. A header with a whole state implies no other node. */
+  #founder: Pick<Node, "configuration" | "options"> | null = null;
+  readonly #begun = new Set<NodeId>();
+
+  /**
+   * Returns the lines that set the state of `node`. There are none if the header implies the state, unless `late` says
+   * that the node started after the others.
+   */
+  begin(node: Node, at: number | null = null, late = false): readonly string[] {
+    const { configuration: { voters }, id, options } = node;
+    const isFirst = this.#begun.size === 0;
+    const model = isFirst ? node : this.#founder;
+    const isFresh = model !== null && !this.#begun.has(id) && model.configuration.voters.includes(id) &&
+      isBootstrapped(node, model.configuration.voters, model.options);
+    this.#begun.add(id);
+    if (!isFirst) {
+      if (isFresh && !late) return [];
+      return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
+    }
+    if (isFresh) this.#founder = node;
+    const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
+    return [JSON.stringify({ version: versionOf(node), ...first, disk: "logged" })];
+  }
+
+  /** Returns a header with the states of running nodes. The later lines then do not depend on any earlier one. */
+  repeat(nodes: readonly Node[]): string {
+    this.#founder = null;
+    for (const { id } of nodes) this.#begun.add(id);
+    return JSON.stringify({
+      version: versionOf(nodes[0]),
+      nodes: nodes.map(Node.encode),
+      repeated: true,
+      disk: "logged",
+    });
+  }
+
+  /** Returns the line that delivers `message` to node `id`. */
+  message(id: NodeId, message: Message, at: number | null = null): string {
+    return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
+  }
+}
+
+function versionOf({ options }: Node): string {
+  const { major, minor } = versionFor(options);
+  return `${major}.${minor}`;
+}
+
+/** Whether `node` is a freshly bootstrapped member of `voters`. */
+function isBootstrapped(node: Node, voters: readonly NodeId[], options: Options): boolean {
+  return node.log.length === 0 && pipe(
+    bootstrap({ id: node.id, options }, voters),
+    E.exists((fresh) => isSameState(fresh, node)),
+  );
+}
+
+/** Structural equality of states. */
+export function isSameState(a: Node, b: Node): boolean {
+  return a === b || JSON.stringify(Node.encode(a)) === JSON.stringify(Node.encode(b));
+}
+
+/** The options that differ from the defaults, or undefined if none do. */
+function nonDefaultOptions(options: Options): object | undefined {
+  const given = withoutMarks(options); // the version of the log implies the marks
+  const others = Object.entries(given).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
+  if (others.length === 0) return undefined;
+  return Object.fromEntries(
+    others.map(([name, value]) => [name, typeof value === "number" ? anyNumber.encode(value) : value]),
+  );
+}

@@ -1,0 +1,96 @@
+// The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/reference/formats.md defines it.
+import * as O from "fp-ts/lib/Option.js";
+import { isObject } from "../../../../json/struct.ts";
+import { tableChecksum } from "../../../../runtime/wire/checksum.ts";
+
+export interface LineId {
+  /** The id of the recorder. */
+  readonly id: string;
+  /** From 1. */
+  readonly number: number;
+}
+
+/** A line whose checksum is right. */
+export interface NumberedLine extends LineId {
+  readonly checksum: number;
+  /** The line without its marker. */
+  readonly text: string;
+}
+
+const MARKER_START = '{"raftfold":"';
+
+const ID = String.raw`[\w.-]{1,64}`;
+const ID_AND_NUMBER = String.raw`(${ID}):([1-9]\d{0,14}):`;
+
+export const RECORDER_ID: RegExp = new RegExp(`^${ID}$`);
+
+/** A marker as it was written. */
+export const EXACT_MARKER: RegExp = new RegExp(String.raw`^\{"raftfold":"${ID_AND_NUMBER}([\da-f]{8})",`);
+
+const QUOTE = String.raw`(?:\\{0,15}"{1,2}|\\{1,8}u0022)`;
+
+/** A marker anywhere in a text. It may be reformatted or escaped. */
+export const ANY_MARKER: RegExp = new RegExp(`raftfold${QUOTE} ?: ?${QUOTE}${ID_AND_NUMBER}[\\da-f]{8}`);
+
+const CHECKSUM_CHARS = 8;
+const ZERO = 0x30;
+
+/** The word is escaped so that no command looks like a marker or a statement, even in a fragment of its line. */
+const ESCAPED = /[\x7f-\uffff]|(?<=raftfol)d/g;
+
+/** A collector may split a longer line, and journald strips the spaces at the end of each part. */
+const MAX_CHARS_WITH_SPACES = 16_000;
+
+/** Adds the marker to `json`, which must be an object as `JSON.stringify` writes it. */
+export function withMarker({ id, number }: LineId, json: string): string {
+  const [head, rest] = [`${MARKER_START}${id}:${number}:`, `",${escaped(json).slice(1)}`];
+  const checksum = checksumOf(head + "0".repeat(CHECKSUM_CHARS) + rest, head.length);
+  return head + checksum.toString(16).padStart(CHECKSUM_CHARS, "0") + rest;
+}
+
+function escaped(json: string): string {
+  const ascii = json.replace(ESCAPED, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return ascii.length > MAX_CHARS_WITH_SPACES ? ascii.replaceAll(" ", "\\u0020") : ascii;
+}
+
+/** Returns null unless `line` is exactly as it was written. */
+export function readExact(line: string): NumberedLine | null {
+  const match = EXACT_MARKER.exec(line);
+  if (match === null) return null;
+  const { length } = match[0];
+  const checksum = parseInt(match[3], 16);
+  if (checksum !== checksumOf(line, length - CHECKSUM_CHARS - 2)) return null;
+  return { id: match[1], number: Number(match[2]), checksum, text: `{${line.slice(length)}` };
+}
+
+/** Also reads an object that was parsed and printed again, as by `jq`, or to which a logger has added fields. */
+export function readReformatted(object: string): NumberedLine | null {
+  const exact = readExact(object);
+  const value = exact === null ? O.toNullable(O.tryCatch((): unknown => JSON.parse(object))) : null;
+  if (!isObject(value) || typeof value.raftfold !== "string") return exact;
+  const { at, disk, message, node, nodes, options, raftfold, repeated, state, version } = value;
+  const own = nodes === undefined ? { node, at, message, state } : { version, nodes, options, repeated, disk };
+  // A value can be nested too deeply to be printed.
+  const json = O.toNullable(O.tryCatch(() => JSON.stringify(own)));
+  return json === null ? null : readExact(`${MARKER_START}${raftfold}",${escaped(json).slice(1)}`);
+}
+
+/** What the first marker in a damaged line claims. */
+export function claimedIdOf(text: string): LineId | null {
+  const [, id, number] = ANY_MARKER.exec(text) ?? [];
+  return id === undefined ? null : { id, number: Number(number) };
+}
+
+const UTF_8 = new TextEncoder();
+
+/** Allocating the bytes of each line would cost more than its checksum. */
+const SHARED_BYTES = new Uint8Array(1 << 14);
+
+/** The CRC-32 of a line, with zeros in place of the digits that begin at `digitsAt`. */
+function checksumOf(line: string, digitsAt: number): number {
+  const isShort = 3 * line.length <= SHARED_BYTES.length;
+  const bytes = isShort ? SHARED_BYTES : UTF_8.encode(line);
+  const length = isShort ? UTF_8.encodeInto(line, bytes).written : bytes.length;
+  for (let i = 0; i < CHECKSUM_CHARS; i++) bytes[digitsAt + i] = ZERO;
+  return tableChecksum(bytes, 0, length);
+}

@@ -1,0 +1,90 @@
+// Combines the files of one run into one sequence of events for each test.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Gap } from "../../checks/safety/gaps.ts";
+import { countUpTo } from "../../common/binary_search.ts";
+import { LazyList } from "../../common/lazy_list.ts";
+import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
+import { type Events, type LogEvent, writerOf } from "../events/log_event.ts";
+import { mergeStreams } from "./foreign_merge.ts";
+import type { Section, TestReader } from "../formats/test_output/test_reader.ts";
+import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
+
+/** A file's events and what its test runner says about them. Its lines follow line `offset` of the combined log. */
+export interface LogFile {
+  readonly events: Events;
+  readonly output: TestReader;
+  readonly offset: number;
+}
+
+export interface FilledSection extends Omit<Section, "line"> {
+  readonly events: Events;
+  /** Why deliveries are missing from this section, if that is known. */
+  readonly gap?: Gap;
+  /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
+  readonly unfolded?: Events | undefined;
+  /** Set for a joined run with numbered lines. */
+  readonly numbered?: NumberedRun | undefined;
+}
+
+/** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */
+export function writersOf(events: Events): ReadonlySet<NodeId> {
+  const [writers, callers] = [new Set<NodeId>(), new Set<NodeId>()];
+  for (const event of events) {
+    if (writerOf(event) !== 0) writers.add(writerOf(event));
+    if ("rpc" in event.happened) callers.add(event.happened.rpc.from);
+  }
+  return writers.size > 1 && callers.size === 1 && events.every(isWholeCallOrNoRpc) ? callers : writers;
+}
+
+function isWholeCallOrNoRpc({ happened }: LogEvent): boolean {
+  return !("rpc" in happened) || happened.rpc.stage === "failed" ||
+    (happened.rpc.request !== null && happened.rpc.response !== null);
+}
+
+/** Responses are paired with their requests across all files, before the files are merged. */
+export function fillSections(
+  files: readonly LogFile[],
+): Omit<ResolvedRpcs, "runs"> & { readonly sections: readonly FilledSection[] } {
+  const hasSeveralFiles = files.length > 1;
+  const parts = new Map<string | number, Omit<Section, "line"> & { events: Events }>();
+  for (const { events: logged, offset, output: { sections } } of files) {
+    const events = hasSeveralFiles ? withCallerAsWriter(logged) : logged;
+    const upTo = (line: number): number => countUpTo(events.length, (at) => events.get(at).line, line + offset);
+    const occurrences = new Map<string, number>();
+    sections.forEach((section, i) => {
+      // Each node prints the same markers, except in the tests that run without it.
+      const name = section.test?.name ?? "";
+      occurrences.set(name, (occurrences.get(name) ?? 0) + 1);
+      const key = !hasSeveralFiles ? i : section.test === null ? "" : `${occurrences.get(name)} ${name}`;
+      const own = events.slice(upTo(section.line), upTo(sections[i + 1]?.line ?? Infinity));
+      const part = parts.get(key) ?? { ...section, events: LazyList.of([]) };
+      parts.set(key, { ...part, events: LazyList.concat([part.events, own]) });
+    });
+  }
+  const stated = Object.assign({}, ...files.map(({ output }) => output.statedBase));
+  const isDriven = [...parts.values()].map(({ driven }) => !hasSeveralFiles && driven?.isComplete === true);
+  const { runs, ...rest } = resolveRpcs(
+    [...parts.values()].map(({ events }) => events),
+    stated,
+    files[0].output.isGo,
+    isDriven,
+  );
+  const streamsOf = (events: Events): readonly Events[] =>
+    files.map(({ offset }, i) =>
+      events.filter(({ line }) => line > offset && line <= (files[i + 1]?.offset ?? Infinity))
+    );
+  const sections = [...parts.values()].map((part, i) => ({
+    ...part,
+    events: hasSeveralFiles ? mergeStreams(streamsOf(runs[i])) : runs[i],
+  }));
+  return { ...rest, sections };
+}
+
+function withCallerAsWriter(events: Events): Events {
+  const writers = writersOf(events);
+  return events.map((event) => {
+    const { happened, node } = event;
+    if (!("rpc" in happened) || writers.has(node)) return event;
+    return { ...event, happened: { rpc: { ...happened.rpc, stage: "returned" } } };
+  });
+}

@@ -1,0 +1,49 @@
+// Names the stated voters whose files are missing from another Raft's run with one file per node.
+import type { NodeId } from "../../../../core/entry.ts";
+import { nodesInWords } from "../../../runtime/words.ts";
+import type { Note } from "./findings.ts";
+import { type Events, peerMessageOf } from "../events/log_event.ts";
+import type { ParsedFile } from "../parse/parse_log.ts";
+import { writersOf } from "../join/sections.ts";
+import { withoutDebugOutput } from "../formats/foreign/resolve_rpcs.ts";
+
+/** `otherFiles` have no messages. A leader's file may be among them, because a leader need not handle any call. */
+export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: readonly string[]): readonly Note[] {
+  if (files.length < 2 || files[0].choice.kind === "native") return [];
+  const logs = withoutDebugOutput(files.map(({ events }) => events));
+  const owners = logs.map(ownersOf);
+  if (owners.some(({ length }) => length > 1)) return [];
+  const present = new Set(owners.flat());
+  const [missing, senders] = [new Set<NodeId>(), new Set<NodeId | undefined>()];
+  for (const events of logs) {
+    for (const event of events) {
+      const { happened } = event;
+      senders.add("rpc" in happened ? happened.rpc.from : peerMessageOf(event)?.from);
+      // Unless two of its voters have files, one file may hold the whole cluster.
+      if (!("voters" in happened) || happened.voters.filter((id) => present.has(id)).length < 2) continue;
+      for (const id of happened.voters) if (!present.has(id)) missing.add(id);
+    }
+  }
+  const extensions = new Set(files.map(({ log }) => extensionOf(log.name)));
+  const unattributed = owners.filter(({ length }) => length === 0).length +
+    otherFiles.filter((name) => extensions.has(extensionOf(name))).length;
+  if (missing.size <= unattributed) return [];
+  return [{
+    text: `No file beside ${files[0].log.name} has the lines of ${nodesInWords([...missing])}. ` +
+      "Pass the logs of all stated voters together.",
+    // A voter that has sent nothing may never have run.
+    isOmission: [...missing].filter((id) => senders.has(id)).length > unattributed,
+    namesFile: true,
+  }];
+}
+
+function ownersOf(events: Events): readonly NodeId[] {
+  const owners = new Set(writersOf(events));
+  if (owners.size > 0) return [...owners];
+  for (const { happened } of events) if ("applied" in happened) owners.add(happened.applied.node);
+  return [...owners];
+}
+
+function extensionOf(name: string): string {
+  return /\.\w+$/.exec(name)?.[0] ?? "";
+}
