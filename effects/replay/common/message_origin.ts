@@ -1,5 +1,5 @@
 // Lists the messages that a step sends, and classifies a received one by origin: a peer, the node itself, or its host.
-import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
+import type { Append, Heartbeat, InstallSnapshot, Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 
 /** Whether a message comes from a peer of the node that receives it. */
@@ -10,6 +10,10 @@ export function isFromPeer(message: Message): message is PeerMessage {
 /** Whether a node sent a message to itself: its own vote or acknowledgement, or `Persisted`. */
 export function isSelfAddressed(message: Message): message is PeerMessage | Persisted {
   return message.type === "Persisted" || ("from" in message && message.from === message.to);
+}
+
+export function isFromLeader(message: Message): message is Append | Heartbeat | InstallSnapshot {
+  return message.type === "Append" || message.type === "Heartbeat" || message.type === "InstallSnapshot";
 }
 
 /**

@@ -14,7 +14,8 @@ import type { Reducer } from "../recording/run.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { chooseReader, NoMessages, noMessagesError } from "./classify/choose_reader.ts";
-import type { Findings, Note } from "./report/findings.ts";
+import type { Findings } from "./report/findings.ts";
+import type { Note } from "./events/notes.ts";
 import { describeMissingVoters } from "./report/missing_voters.ts";
 import { countsTermsFromZero, withoutDebugOutput } from "./formats/foreign/resolve_rpcs.ts";
 import { joinLogs } from "./join/join_logs.ts";
@@ -36,7 +37,7 @@ import {
   runPasses,
   type SavedLog,
 } from "./lines/saved_log.ts";
-import { writersOf } from "./join/sections.ts";
+import { writersOf } from "./events/event_nodes.ts";
 import { withSeparateRuns } from "./runs/separate_runs.ts";
 import { withRecorders } from "./runs/mixed_runs.ts";
 import { describeUnreadable, type NumberedLogs, readNumbered } from "./parse/numbered/read_numbered.ts";

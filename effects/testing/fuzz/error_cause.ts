@@ -10,7 +10,7 @@ import {
 } from "../../replay/checks/causes/history.ts";
 import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
 import { possible } from "../../replay/message_log/check/hints/bugs.ts";
-import { evidenceOf } from "../../replay/message_log/check/hints/hint.ts";
+import { evidenceOf } from "../../replay/message_log/events/notes.ts";
 import type { Hint } from "../../replay/message_log/events/log_event.ts";
 import type { Thrown } from "./cluster.ts";
 import type { ObservedRun } from "./observed_run.ts";

@@ -4,7 +4,7 @@ import { isCampaign, isFromLeader, type Transit } from "../../replay/checks/caus
 import { isObject } from "../../json/struct.ts";
 import { NO_DIAGNOSIS } from "../../replay/checks/diagnosis.ts";
 import type { FoundViolation } from "../../replay/checks/safety/violation.ts";
-import { evidenceOf } from "../../replay/message_log/check/hints/hint.ts";
+import { evidenceOf } from "../../replay/message_log/events/notes.ts";
 import type { HintFacts } from "../../replay/message_log/check/hints/hint_facts.ts";
 import type { Mistake } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
 import { breachOf, describeMistake, diagnoseMistake } from "../../replay/message_log/fold/host_contract/mistakes.ts";

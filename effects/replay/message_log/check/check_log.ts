@@ -20,13 +20,13 @@ import type { LoggedTest } from "../formats/test_output/test_reader.ts";
 import {
   isStart,
   isUnitTest,
-  nodesOf,
   playedNodes,
   splitDeployments,
   splitGroups,
   splitRows,
   withOwnVoters,
 } from "../runs/groups.ts";
+import { nodesOf } from "../events/event_nodes.ts";
 import {
   type Events,
   type Hint,

@@ -24,10 +24,9 @@ import { type Evidence, initialEvidence } from "../../checks/safety/evidence.ts"
 import { isNewer } from "../../checks/safety/leader_logs.ts";
 import { type FoundViolation, violation } from "../../checks/safety/violation.ts";
 import { addressed, roleInWords } from "../../common/describe.ts";
-import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { forEachSent, isFromLeader, isFromPeer } from "../../common/message_origin.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { isFromLeader } from "./hints/hint.ts";
-import type { LogStep } from "../fold/log_fold.ts";
+import { COMPARED_TYPES, type LogStep } from "../fold/log_fold.ts";
 import { SentMessages } from "./sent_messages.ts";
 import { explainDifference, isOppositeAnswer } from "./message_difference.ts";
 
@@ -60,15 +59,6 @@ function isExtended(before: Log, after: Log): boolean {
   if (after.written.at(0)?.index !== lastIndex + 1) return false;
   return before.length === 0 || lastIndex < after.first || before.at(lastIndex) === after.at(lastIndex);
 }
-
-/** A host may rewrite or create the other message types, such as snapshots. */
-export const COMPARED_TYPES: ReadonlySet<string> = new Set([
-  "RequestVote",
-  "RequestVoteResponse",
-  "Append",
-  "AppendResponse",
-  "Heartbeat",
-]);
 
 /** Remembers the latest message of each type that the reducer sent on each link. */
 export class LatestSends {

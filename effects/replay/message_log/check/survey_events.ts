@@ -4,7 +4,8 @@ import type { Gap } from "../../checks/safety/gaps.ts";
 import { Survey } from "../../checks/safety/survey.ts";
 import { appointmentIn } from "./voters.ts";
 import { FORMATS } from "../events/format_traits.ts";
-import { isStart, nodesOf } from "../runs/groups.ts";
+import { isStart } from "../runs/groups.ts";
+import { nodesOf } from "../events/event_nodes.ts";
 import { type Events, isUnreadable, peerMessageOf } from "../events/log_event.ts";
 import type { GroupOptions } from "./group_options.ts";
 

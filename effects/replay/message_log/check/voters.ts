@@ -5,7 +5,7 @@ import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { isFromLeader } from "./hints/hint.ts";
+import { isFromLeader } from "../../common/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 
 /** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */

@@ -98,3 +98,12 @@ function sharedWith(log: Log, entry: Entry): Entry {
   const known = entry.index >= log.first && entry.index <= log.lastIndex ? log.at(entry.index) : entry;
   return isCopy(known, entry) ? known : entry;
 }
+
+/** A host may rewrite or create the other message types, such as snapshots. */
+export const COMPARED_TYPES: ReadonlySet<string> = new Set([
+  "RequestVote",
+  "RequestVoteResponse",
+  "Append",
+  "AppendResponse",
+  "Heartbeat",
+]);

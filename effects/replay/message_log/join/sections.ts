@@ -1,13 +1,13 @@
 // Combines the files of one run into one sequence of events for each test.
-import type { NodeId } from "../../../../core/entry.ts";
 import type { Gap } from "../../checks/safety/gaps.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
-import { type Events, type LogEvent, writerOf } from "../events/log_event.ts";
+import type { Events } from "../events/log_event.ts";
 import { mergeStreams } from "./foreign_merge.ts";
 import type { Section, TestReader } from "../formats/test_output/test_reader.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
+import { writersOf } from "../events/event_nodes.ts";
 
 /** A file's events and what its test runner says about them. Its lines follow line `offset` of the combined log. */
 export interface LogFile {
@@ -24,21 +24,6 @@ export interface FilledSection extends Omit<Section, "line"> {
   readonly unfolded?: Events | undefined;
   /** Set for a joined run with numbered lines. */
   readonly numbered?: NumberedRun | undefined;
-}
-
-/** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */
-export function writersOf(events: Events): ReadonlySet<NodeId> {
-  const [writers, callers] = [new Set<NodeId>(), new Set<NodeId>()];
-  for (const event of events) {
-    if (writerOf(event) !== 0) writers.add(writerOf(event));
-    if ("rpc" in event.happened) callers.add(event.happened.rpc.from);
-  }
-  return writers.size > 1 && callers.size === 1 && events.every(isWholeCallOrNoRpc) ? callers : writers;
-}
-
-function isWholeCallOrNoRpc({ happened }: LogEvent): boolean {
-  return !("rpc" in happened) || happened.rpc.stage === "failed" ||
-    (happened.rpc.request !== null && happened.rpc.response !== null);
 }
 
 /** Responses are paired with their requests across all files, before the files are merged. */

@@ -7,20 +7,7 @@ import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements }
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/check_log.ts";
 import type { Hint } from "../events/log_event.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
-
-/**
- * A remark on how a log was read.
- *
- * @ignore
- */
-export interface Note {
-  /** One or more sentences. */
-  readonly text: string;
-  /** Whether it says that a part of the log was not checked. */
-  readonly isOmission?: boolean;
-  /** Whether it names its file even if the report has only one. */
-  readonly namesFile?: boolean;
-}
+import type { Note } from "../events/notes.ts";
 
 /** @ignore */
 export type InTest<Finding> = Finding & { readonly test: LoggedTest | null };

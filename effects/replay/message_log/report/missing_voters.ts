@@ -1,10 +1,10 @@
 // Names the stated voters whose files are missing from another Raft's run with one file per node.
 import type { NodeId } from "../../../../core/entry.ts";
 import { nodesInWords } from "../../../runtime/words.ts";
-import type { Note } from "./findings.ts";
+import type { Note } from "../events/notes.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
-import { writersOf } from "../join/sections.ts";
+import { writersOf } from "../events/event_nodes.ts";
 import { withoutDebugOutput } from "../formats/foreign/resolve_rpcs.ts";
 
 /** `otherFiles` have no messages. A leader's file may be among them, because a leader need not handle any call. */

@@ -11,7 +11,7 @@ import type { Hole } from "../join/holes.ts";
 import { isUnreadable } from "../events/log_event.ts";
 import { LogReader } from "../formats/native/log_reader.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
-import type { Note } from "./findings.ts";
+import type { Note } from "../events/notes.ts";
 
 const MAX_LINES_LISTED = 5;
 

@@ -2,7 +2,7 @@
 // can print similar prefixes, such as `n2 | `. Its lines are in their true order, and merging them can hide a violation.
 import { groupBy } from "../../../runtime/group_by.ts";
 import { type CheckedLog, checkEvents, type ParsedLog } from "../check/check_log.ts";
-import type { Note } from "./findings.ts";
+import type { Note } from "../events/notes.ts";
 import type { ReplayHooks } from "../check/group_options.ts";
 
 /** Names each rule that only the written order of an interleaved log breaks. */

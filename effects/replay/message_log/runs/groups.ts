@@ -8,7 +8,8 @@ import { TINYKV_BOOTSTRAP } from "../../checks/safety/survey.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { FORMATS, type LogFormat } from "../events/format_traits.ts";
-import { type Events, type LogEvent, messageOf, peerMessageOf } from "../events/log_event.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { nodesOf } from "../events/event_nodes.ts";
 
 /** Whether the events of a Go test may come from a test that calls `Step` itself, rather than from running servers. */
 export function isUnitTest(format: LogFormat, events: Events): boolean {
@@ -102,22 +103,6 @@ function isFreshStart(event: LogEvent): boolean {
   const { happened } = event;
   return isStart(event) &&
     ("status" in happened ? (happened.status.term ?? 0) <= 1 : "marker" in happened && happened.marker === "start");
-}
-
-export function nodesOf(event: LogEvent): readonly NodeId[] {
-  const { happened, node } = event;
-  const message = messageOf(event);
-  const status = "status" in happened ? happened.status : {};
-  const peer = "remark" in happened && "peer" in happened.remark ? happened.remark.peer : status.leader ?? 0;
-  const others = message !== null ? [message.from, message.to] : [peer, ...status.voters ?? []];
-  return [node, ...others].filter((id) => id !== 0);
-}
-
-/** Like `nodesOf`, but includes stated voters and both ends of an RPC that is not resolved yet. */
-export function namedNodesOf(event: LogEvent): readonly NodeId[] {
-  const { happened } = event;
-  if ("voters" in happened) return happened.voters;
-  return "rpc" in happened ? [happened.rpc.from, happened.rpc.to] : nodesOf(event);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { PeerMessage } from "../../../../core/message.ts";
 import { digestOf } from "../../checks/safety/evidence.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { MAX_LOOKAHEAD, splitAt } from "./groups.ts";
-import { isFromLeader } from "../check/hints/hint.ts";
+import { isFromLeader } from "../../common/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 

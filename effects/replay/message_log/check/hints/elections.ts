@@ -7,7 +7,8 @@ import { isFromPeer } from "../../../common/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf } from "./hint.ts";
-import type { FoundHint, Quote } from "./hint_facts.ts";
+import type { FoundHint } from "./hint_facts.ts";
+import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds.ts";
 
 /** What a peer does with a candidate's requests. Lines are 0 if there is none. */

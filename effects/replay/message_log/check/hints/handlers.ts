@@ -6,13 +6,14 @@ import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage, RequestVote } from "../../../../../core/message.ts";
 import { isNewer } from "../../../checks/safety/leader_logs.ts";
 import type { LazyList } from "../../../common/lazy_list.ts";
-import { isFromPeer } from "../../../common/message_origin.ts";
+import { isFromLeader, isFromPeer } from "../../../common/message_origin.ts";
 import { pushTo } from "../../../common/push_to.ts";
 import { HeldEntries } from "../../../common/held_entries.ts";
 import { type Events, type LogEvent, type LogGroup, messageOf, type Reply } from "../../events/log_event.ts";
 import { entryOf } from "../../../common/entry_of.ts";
-import { hasFailed, isFromLeader, type NumberedGroup } from "./hint.ts";
-import type { FoundHint, HintFacts, Quote, WrongRejectionKind } from "./hint_facts.ts";
+import { hasFailed, type NumberedGroup } from "./hint.ts";
+import type { FoundHint, HintFacts, WrongRejectionKind } from "./hint_facts.ts";
+import type { Quote } from "../../events/notes.ts";
 import { HANDLER_HINTS } from "./kinds.ts";
 
 interface Call<M = PeerMessage> {

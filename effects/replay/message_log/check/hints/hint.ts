@@ -1,10 +1,8 @@
 // The helpers that several finders of hints share.
 import type { NodeId } from "../../../../../core/entry.ts";
-import type { Append, Heartbeat, InstallSnapshot, Message } from "../../../../../core/message.ts";
-import type { ProofLine } from "../../../checks/safety/rules.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import type { LogEvent, LogGroup } from "../../events/log_event.ts";
-import type { FoundHint, Quote } from "./hint_facts.ts";
+import type { FoundHint } from "./hint_facts.ts";
 
 /** A group whose events have their positions, from 1, as line numbers. */
 export interface NumberedGroup extends LogGroup {
@@ -19,14 +17,6 @@ export interface Finder {
   take(event: LogEvent): void;
   /** Called once, after the last event. */
   finish(): readonly FoundHint[];
-}
-
-const MAX_QUOTES = 6;
-
-/** The lines to quote, in order. `quotes` has the most important ones first. */
-export function evidenceOf(quotes: readonly Quote[]): readonly ProofLine[] {
-  const notes = new Map(quotes.filter(([line]) => line > 0).slice(0, MAX_QUOTES).reverse());
-  return [...notes].sort(([a], [b]) => a - b).map(([line, note]) => ({ line, note }));
 }
 
 export function hasFailed({ lossless, test }: LogGroup): boolean {
@@ -49,8 +39,4 @@ export function isDefaultLog({ format }: LogGroup): boolean {
 
 export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
-}
-
-export function isFromLeader(message: Message): message is Append | Heartbeat | InstallSnapshot {
-  return message.type === "Append" || message.type === "Heartbeat" || message.type === "InstallSnapshot";
 }

@@ -5,9 +5,7 @@
 // is known only while `fuzz` explains a failure.
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { RefusalReason } from "../../events/log_event.ts";
-
-/** A line to quote and what it shows. Line 0 stands for a line that the log does not have. */
-export type Quote = readonly [line: number, note: string];
+import type { Quote } from "../../events/notes.ts";
 
 export interface FoundHint<Facts = HintFacts> {
   readonly facts: Facts;

@@ -16,7 +16,7 @@ import {
 import { describePosition } from "../../../checks/safety/leader_logs.ts";
 import type { Hint, LogGroup } from "../../events/log_event.ts";
 import { type Bug, possible } from "./bugs.ts";
-import { evidenceOf } from "./hint.ts";
+import { evidenceOf } from "../../events/notes.ts";
 import type {
   FoundHint,
   HintFacts,

@@ -4,8 +4,10 @@ import { isRefusal } from "../../../checks/causes/history.ts";
 import { type LogEvent, type LogGroup, messageOf, peerMessageOf } from "../../events/log_event.ts";
 import { campaignOf, type Reign } from "./campaigns.ts";
 import { entryOf } from "../../../common/entry_of.ts";
-import { type Finder, hasFailed, isDefaultLog, isFromLeader } from "./hint.ts";
-import type { FoundHint, Quote, Silence } from "./hint_facts.ts";
+import { type Finder, hasFailed, isDefaultLog } from "./hint.ts";
+import { isFromLeader } from "../../../common/message_origin.ts";
+import type { FoundHint, Silence } from "./hint_facts.ts";
+import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds.ts";
 
 /** Leader changes that are further apart than this, on average, are routine. */

@@ -2,7 +2,8 @@
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { LogEvent, LogGroup, Remark } from "../../events/log_event.ts";
 import { campaignOf, leaderOf } from "./campaigns.ts";
-import type { FoundHint, Quote } from "./hint_facts.ts";
+import type { FoundHint } from "./hint_facts.ts";
+import type { Quote } from "../../events/notes.ts";
 
 type Complaint = "not-a-voter" | "other-cluster" | "bad-certificate" | "removed";
 

@@ -2,7 +2,7 @@
 import type { Node } from "../../../../../core/node.ts";
 import { describeDiagnosis } from "../../../checks/diagnosis.ts";
 import type { Hint } from "../../events/log_event.ts";
-import { evidenceOf } from "../../check/hints/hint.ts";
+import { evidenceOf } from "../../events/notes.ts";
 import { Membership } from "./membership.ts";
 import { breachOf, describeMistake, diagnoseMistake } from "./mistakes.ts";
 import { OverdueReports } from "./overdue.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Outbox } from "../../../../../core/outbox.ts";
-import type { Quote } from "../../check/hints/hint_facts.ts";
+import type { Quote } from "../../events/notes.ts";
 import type { Observation } from "./mistake_facts.ts";
 import { breachOf } from "./mistakes.ts";
 import type { Breach } from "./rules.ts";

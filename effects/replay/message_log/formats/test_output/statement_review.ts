@@ -5,7 +5,7 @@
 import { many } from "../../../common/describe.ts";
 import { ADDRESS } from "../../events/command_text.ts";
 import { depthOf } from "../foreign/line_joiner.ts";
-import { namedNodesOf } from "../../runs/groups.ts";
+import { namedNodesOf } from "../../events/event_nodes.ts";
 import type { Events, LogEvent, NodeNames } from "../../events/log_event.ts";
 import { fieldsOf, isStatement, type Statement, STATEMENT_FORMS, votersOf } from "../../events/statements.ts";
 import { findSwap, type Swap } from "./swapped_statements.ts";

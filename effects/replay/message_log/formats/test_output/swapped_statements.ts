@@ -4,7 +4,7 @@ import { lastUpTo } from "../../../common/binary_search.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { pushTo } from "../../../common/push_to.ts";
 import { CommandTexts, entriesIn } from "../../events/command_text.ts";
-import { namedNodesOf } from "../../runs/groups.ts";
+import { namedNodesOf } from "../../events/event_nodes.ts";
 import type { AppliedCommand, Events } from "../../events/log_event.ts";
 
 /** One print statement writes all lines, so the first ones decide. */

@@ -19,7 +19,7 @@ import { NumberedLog } from "./numbered_log.ts";
 import { logsOfStretches } from "./process_logs.ts";
 import type { OrderedLines, RecorderLines } from "./recorder_lines.ts";
 import { type Damage, type FileScan, type ScanContext, scanFiles } from "./scan_files.ts";
-import type { Note } from "../../report/findings.ts";
+import type { Note } from "../../events/notes.ts";
 import type { Events, LogEvent } from "../../events/log_event.ts";
 
 export interface NumberedLogs {
