@@ -3,7 +3,8 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type LogSource, type ReadLogOptions, replayLogs } from "../../replay/message_log/read_log.ts";
+import { type LogSource, replayLogs } from "../../replay/message_log/read_log.ts";
+import type { ReadLogOptions } from "../../replay/message_log/stages.ts";
 import type { HooksFor, ReplayedLog } from "../../replay/message_log/replay_files.ts";
 import { sizeOf } from "../../replay/open/open_recordings.ts";
 import { readLines } from "../../runtime/input/reader.ts";

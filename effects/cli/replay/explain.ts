@@ -26,7 +26,7 @@ import {
 } from "../../replay/explain/logged.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
-import type { CheckedGroup, LogStory } from "../../replay/message_log/check/check_log.ts";
+import type { CheckedGroup, LogStory } from "../../replay/message_log/check/checked_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";

@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../replay/common/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
-import type { LogStory } from "../../replay/message_log/check/check_log.ts";
+import type { LogStory } from "../../replay/message_log/check/checked_log.ts";
 import { describeJoining } from "../../replay/message_log/report/report.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";

@@ -14,6 +14,7 @@ import {
   withDefault,
 } from "../parameter.ts";
 import { integer, listOf, oneOf, type Parser, positive, text } from "../option_parsers.ts";
+import type { SkippedFile } from "../../replay/open/read_recordings.ts";
 
 const number = integer();
 const index: Parser<number> = (text) => pipe(number(text), E.filterOrElse((i) => i > 0, () => "the first index is 1"));
@@ -172,3 +173,9 @@ export type ShrinkOptions = ValuesOf<typeof shrinkOptions>;
 export type ExportOptions = ValuesOf<typeof exportOptions>;
 export type ViewOptions = ValuesOf<typeof viewOptions>;
 export type DemoOptions = ValuesOf<typeof demoOptions>;
+
+/** The options, with the files that were found and those that are left out. */
+export type FoundInput = Omit<ReplayOptions, "strict"> & {
+  readonly strict?: boolean;
+  readonly skipped?: readonly SkippedFile[];
+};

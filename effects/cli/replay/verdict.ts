@@ -22,6 +22,9 @@ export interface Outcome {
   readonly scope?: string;
 }
 
+export const ONLY_STEPS_COMPARED = "Steps were compared with the recordings, and no safety rule was checked. " +
+  "To check those, run export --to log and replay its output.";
+
 export interface Conclusion {
   readonly code: ExitCode;
   /** The last of them is the verdict. */

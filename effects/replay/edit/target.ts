@@ -1,5 +1,5 @@
 // What `shrink` keeps of a message log if it is given no property: the first findings of `replay`.
-import type { CheckedGroup } from "../message_log/check/check_log.ts";
+import type { CheckedGroup } from "../message_log/check/checked_log.ts";
 import type { Findings, ReportedViolation } from "../message_log/report/findings.ts";
 import { type HostHint, isHostHint } from "../message_log/fold/host_contract/host_check.ts";
 

@@ -1,35 +1,26 @@
 // Checks the parsed files of one run together, and builds their report with the lines that it quotes.
 import type { NodeId } from "../../../core/entry.ts";
-import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { lastUpTo } from "../common/binary_search.ts";
 import { LazyList } from "../common/lazy_list.ts";
 import type { ReplayHooks } from "./check/group_options.ts";
 import { withCauses } from "./report/causes.ts";
-import { checkEvents, type LogLines, type LogStory, type ParsedLog } from "./check/check_log.ts";
+import { checkEvents } from "./check/check_log.ts";
+import type { LogLines, LogStory, ParsedLog } from "./check/checked_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import type { IndexBase } from "./formats/foreign/index_base.ts";
-import { type ResolvedRpcs, resolveRpcs } from "./formats/foreign/resolve_rpcs.ts";
 import { FORMATS } from "./events/format_traits.ts";
-import type { JoinedFiles, MergedFiles } from "./join/join_logs.ts";
 import type { LoggedTest } from "./formats/test_output/test_reader.ts";
-import { detached, type Events, type LogEvent, type NodeNames, peerMessageOf } from "./events/log_event.ts";
+import { type Events, type NodeNames, peerMessageOf } from "./events/log_event.ts";
 import { LogReader } from "./formats/native/log_reader.ts";
 import type { Node } from "./formats/native/node.ts";
 import { citedLines, collectFindings, type Findings } from "./report/findings.ts";
 import type { Note } from "./events/notes.ts";
 import { type LogReport, reportOf } from "./report/report.ts";
 import { describeWrittenOrder } from "./report/written_order.ts";
-import { withShortState } from "./report/quote_state.ts";
-import type { ParsedFile } from "./parse/parse_log.ts";
 import { describeLookalikes, describeLosses, describeReading } from "./report/reading_notes.ts";
 import type { Passes, SavedLog } from "./lines/saved_log.ts";
-import { type FilledSection, fillSections } from "./join/sections.ts";
-
-/** Files that get one report. */
-export interface FileSet extends Partial<Omit<JoinedFiles, "files">> {
-  readonly files: readonly ParsedFile[];
-}
+import { combineFiles, combineRuns, type FileSet } from "./join/combine_files.ts";
+import { readExcerpts } from "./report/excerpts.ts";
 
 /** Called once for each log, before it is checked. */
 export type HooksFor = (lines: LogLines) => ReplayHooks;
@@ -57,9 +48,6 @@ interface ReplayOptions {
   readonly isOneOfSeveral: boolean;
 }
 
-/** More than a report shows of a line. */
-const MAX_QUOTED_CHARS = 4_096;
-
 const TERMS_FROM_ZERO = "This log counts terms from 0. The report counts from 1, so its terms are one higher.";
 const INDEXES_FROM_ZERO = "This log counts entries from 0. The report counts from 1, so its indexes are one higher.";
 
@@ -68,53 +56,6 @@ const CREATED_AGAIN = "Most nodes begin anew in these files, so the cluster was 
 
 const MAY_BE_CREATED_AGAIN = "These files seem to have several runs, or the missing lines hide that they have one. " +
   "Each part is checked separately.";
-
-/** The events of the files that get one report, and where their lines are. */
-interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
-  readonly sections: readonly FilledSection[];
-  /** The index of the log, and the line within it. */
-  readonly placeOf: MergedFiles["placeOf"];
-}
-
-/** Numbers the lines of the files one after the other, and merges their events. */
-function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]): CombinedFiles {
-  const [{ events, log: { index }, reader }] = files;
-  if (files.some(({ numbered }) => numbered !== undefined)) return combineNumbered(files);
-  // A native log has neither tests nor RPCs.
-  if (reader instanceof LogReader && files.length === 1) {
-    return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => ({ file: index, line }) });
-  }
-  const filled = fillSections(files.map(({ events, output }, i) => ({
-    events: i === 0 ? events : events.map((event) => shifted(event, offsets[i])),
-    output,
-    offset: offsets[i],
-  })));
-  const placeOf: CombinedFiles["placeOf"] = (line) => {
-    const at = lastUpTo(files.length, (i) => offsets[i], line - 1);
-    return { file: files[at].log.index, line: line - offsets[at] };
-  };
-  return { ...filled, placeOf };
-}
-
-/** The checks compare line numbers, and numbered lines may be saved in any order. */
-function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
-  const all = LazyList.concat(files.map(({ events }) => events));
-  const places = LazyList.concat(files.map(({ events, log }) => events.map(({ line }) => ({ file: log.index, line }))));
-  const events = all.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
-  return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => places.get(Math.max(0, line - 1)) });
-}
-
-function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
-  const sections = runs.map(({ events, missing, numbered, unfolded }): FilledSection => ({
-    test: null,
-    isMixed: false,
-    events,
-    unfolded,
-    numbered,
-    ...missing.length > 0 && { gap: { kind: "noLogOf", nodes: missing } },
-  }));
-  return { ...resolveRpcs([]), sections, placeOf };
-}
 
 export function* replayFiles(
   set: FileSet,
@@ -227,28 +168,6 @@ export function* replayFiles(
   };
 }
 
-/** Fetches the text of the lines that a report quotes. */
-function* readExcerpts(
-  lines: ReadonlySet<number>,
-  placeOf: CombinedFiles["placeOf"],
-  logOf: (index: number) => SavedLog,
-): Passes<ReadonlyMap<number, string>> {
-  const excerpts = new Map<number, string>();
-  const places = [...lines].filter((number) => number > 0).map((number) => ({ number, ...placeOf(number) }));
-  for (const [file, own] of groupBy(places, ({ file }) => file)) {
-    const wanted = new Map(groupBy(own, ({ line }) => line));
-    yield* logOf(file).read(({ interruption, line, prefix, text }) => {
-      if (interruption !== undefined || !wanted.has(line)) return true;
-      for (const { number } of wanted.get(line) ?? []) {
-        excerpts.set(number, detached(prefix + withShortState(text).slice(0, MAX_QUOTED_CHARS)));
-      }
-      wanted.delete(line);
-      return wanted.size > 0;
-    });
-  }
-  return excerpts;
-}
-
 function describeIndexBase({ isCommitAmbiguous, prev }: IndexBase): readonly string[] {
   return [
     ...prev === 0 ? [] : [INDEXES_FROM_ZERO],
@@ -266,19 +185,6 @@ function selectTests(tests: readonly LoggedTest[], wanted: string | undefined): 
   const selected = tests.filter(({ name }) => name === wanted || name.startsWith(`${wanted}/`));
   if (selected.length > 0) return selected;
   throw new BadInput(`--run: the log has no test named ${wanted}. replay --json lists the names.`);
-}
-
-function shifted(event: LogEvent, offset: number): LogEvent {
-  const shift = <A extends { readonly line: number }>(one: A): A => ({ ...one, line: one.line + offset });
-  const { happened } = event;
-  if ("violation" in happened) {
-    const violation = { ...shift(happened.violation), evidence: happened.violation.evidence.map(shift) };
-    return { ...shift(event), happened: { violation } };
-  }
-  if (!("step" in happened)) return shift(event);
-  const { after, afterLine, before, line, message, node, sent } = happened.step;
-  const step = { node, line, before, message, sent: sent.map(shift), after, afterLine: afterLine + offset };
-  return { ...shift(event), happened: { step: shift(step) } };
 }
 
 /** How to replay a log in this library's format, and remarks on what its author may have forgotten. */

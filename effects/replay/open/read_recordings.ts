@@ -3,7 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
-import type { LogStory } from "../message_log/check/check_log.ts";
+import type { LogStory } from "../message_log/check/checked_log.ts";
 import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report/report.ts";
 import { translateLogs } from "../message_log/translate.ts";

@@ -13,7 +13,7 @@ import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { follower } from "../message_log/formats/foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/events/log_event.ts";
-import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check/check_log.ts";
+import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check/checked_log.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { lastEntry } from "../checks/safety/figure_2.ts";
 import type { TracedStep } from "../checks/safety/traced_step.ts";

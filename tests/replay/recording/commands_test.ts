@@ -1,9 +1,8 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertStringIncludes } from "@std/assert";
-import type { Node } from "../../../core/mod.ts";
-import { step } from "../../../core/mod.ts";
+import { type Node, step } from "../../../core/mod.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { replayNodes } from "../../../effects/cli/replay/replay.ts";
+import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { classifyPath } from "../../../effects/replay/open/find_recordings.ts";
 import type { Reducer } from "../../../effects/replay/recording/run.ts";

@@ -9,7 +9,7 @@ import type { Message, Node, Outbox } from "../../../core/mod.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { loadReducer } from "../../../effects/cli/replay/load_module.ts";
-import { replayNodes } from "../../../effects/cli/replay/replay.ts";
+import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
 import { differencesOf } from "../../../effects/replay/common/difference.ts";
 import { readRuns, type Reducer, type Run } from "../../../effects/replay/recording/run.ts";
 import { play, runsOfScript, scriptOf } from "../../../effects/replay/edit/script.ts";

@@ -7,7 +7,7 @@ import { suspectsOf } from "../../checks/causes/diagnose_violation.ts";
 import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/causes/history.ts";
 import { type Cause, diagnose } from "../../checks/diagnosis.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
-import type { CheckedGroup } from "../check/check_log.ts";
+import type { CheckedGroup } from "../check/checked_log.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";

@@ -4,7 +4,7 @@ import { type Diagnosis, NO_DIAGNOSIS } from "../../checks/diagnosis.ts";
 import type { SkippedRules } from "../../checks/safety/gaps.ts";
 import { COMPLETE_LOG_RULES, type SafetyRule } from "../../checks/safety/rules.ts";
 import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "../check/group_options.ts";
-import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/check_log.ts";
+import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/checked_log.ts";
 import type { Hint } from "../events/log_event.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
 import type { Note } from "../events/notes.ts";

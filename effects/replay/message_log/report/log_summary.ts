@@ -18,7 +18,7 @@ import {
   whyVoteIgnored,
 } from "../../common/describe.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
-import type { LogLines } from "../check/check_log.ts";
+import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";
 import type { LogEvent } from "../events/log_event.ts";
 import type { Message } from "../formats/native/message.ts";

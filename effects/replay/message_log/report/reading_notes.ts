@@ -2,7 +2,7 @@
 import { previewJson } from "../../../json/struct.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { many } from "../../common/describe.ts";
-import type { ParsedLog } from "../check/check_log.ts";
+import type { ParsedLog } from "../check/checked_log.ts";
 import { describeCut } from "../classify/choose_reader.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import { FORMATS, LINE_TO_ADD } from "../events/format_traits.ts";

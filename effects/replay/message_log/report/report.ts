@@ -13,7 +13,7 @@ import { many } from "../../common/describe.ts";
 import { withProof } from "../../checks/safety/violation.ts";
 import { causeLine, describeDiagnosis } from "../../checks/diagnosis.ts";
 import { describeViolation } from "../../checks/safety/describe_violation.ts";
-import { hasFailed, type Joining } from "../check/check_log.ts";
+import { hasFailed, type Joining } from "../check/checked_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";

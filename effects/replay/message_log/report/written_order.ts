@@ -1,7 +1,8 @@
 // A collector mixes the lines of several processes in an order of its own, so they are merged by cause. A single program
 // can print similar prefixes, such as `n2 | `. Its lines are in their true order, and merging them can hide a violation.
 import { groupBy } from "../../../runtime/group_by.ts";
-import { type CheckedLog, checkEvents, type ParsedLog } from "../check/check_log.ts";
+import type { CheckedLog, ParsedLog } from "../check/checked_log.ts";
+import { checkEvents } from "../check/check_log.ts";
 import type { Note } from "../events/notes.ts";
 import type { ReplayHooks } from "../check/group_options.ts";
 

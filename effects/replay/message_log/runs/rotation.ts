@@ -12,7 +12,6 @@ import { resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../../common/message_origin.ts";
 import { type Events, type LogEvent, messageOf, NodeNames, writerOf } from "../events/log_event.ts";
 import { RECORDED_STEP } from "../formats/native/log_line.ts";
-import { LogReader } from "../formats/native/log_reader.ts";
 import { EventPacker } from "../events/packed_events.ts";
 import { writersOf } from "../events/event_nodes.ts";
 import { splitRuns } from "./split_runs.ts";
@@ -20,6 +19,7 @@ import { TestReader } from "../formats/test_output/test_reader.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../lines/file_names.ts";
 import { type Opening, openingOf } from "../classify/opening.ts";
 import { type LogPart, type Passes, SavedLog } from "../lines/saved_log.ts";
+import { isHandwritten } from "../classify/handwritten.ts";
 
 export interface FoundLogs {
   /** In the order of the given files. */
@@ -118,22 +118,6 @@ function* withHandwritten(
       ? { ...one, opening: { ...one.opening, kind: "header", nodes: [] } }
       : one
   );
-}
-
-/** Whether a file is a whole native log that `recordLog` did not write. It has a header, or only a single node. */
-function* isHandwritten(log: SavedLog): Passes<boolean> {
-  const reader = new LogReader(log.name);
-  let mayBe = true;
-  yield* log.read((line) => {
-    const events = O.toNullable(O.tryCatch(() => reader.take(line.text, line)));
-    return mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
-      (reader.headers.length > 0 || !events.some(isHostReport));
-  });
-  return mayBe && reader.messages > 0;
-}
-
-function isHostReport({ happened }: LogEvent): boolean {
-  return "message" in happened && ["Persisted", "Applied"].includes(happened.message.type);
 }
 
 /** The files of one node may not show that a new run has begun, while those of another node do. */

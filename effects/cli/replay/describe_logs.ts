@@ -1,0 +1,107 @@
+// What `replay` prints about message logs, as text and as JSON.
+import type { Node } from "../../../core/node.ts";
+import { many } from "../../replay/common/describe.ts";
+import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { describeNode } from "../../replay/explain/step.ts";
+import type { Joining } from "../../replay/message_log/check/checked_log.ts";
+import {
+  type EventSample,
+  LogSummary,
+  MAX_FOLDED_LINES,
+  type NotableEvent,
+} from "../../replay/message_log/report/log_summary.ts";
+import { describeReport, describeSkippedRules, type LogReport } from "../../replay/message_log/report/report.ts";
+import { summaryToJson } from "../../replay/recording/summary.ts";
+import { listInWords } from "../../runtime/words.ts";
+import { formatNumber } from "./replay_statistics.ts";
+
+export interface FoldedLog {
+  readonly name: string;
+  readonly story: LogSummary;
+  /** Whether a program wrote the log. Its many lines are better read with `explain` or `view`. */
+  readonly isRecorded: boolean;
+  readonly report: LogReport;
+  readonly joining: Joining;
+  /** The final states of the nodes that received a message. */
+  readonly nodes: readonly Node[];
+  /** The nodes that received a message, as the log names them. */
+  readonly receivers: string;
+  /** The kinds of the hints that name a broken rule of the contract for hosts. */
+  readonly hostHints: readonly string[];
+  /** Whether its files have lost lines. */
+  readonly hasLosses: boolean;
+}
+
+/** A recorded run that has not failed lists its notes only up to this number, so that its report fits on a screen. */
+const MAX_LISTED_NOTES = 12;
+
+export function formatLog(log: FoldedLog): readonly string[] {
+  const { isRecorded, name, nodes, receivers, report, story } = log;
+  const warnings = describeSkippedRules(report).map((text) => `Partial check. ${text}`);
+  const verdict = linesOfSentences(describeReport(report)).slice(warnings.length).map((line) => `  ${line}`);
+  if (report.isIllustration) {
+    return [...warnings, receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
+  }
+  return [
+    ...warnings,
+    `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
+    ...isBrief(log)
+      ? [countNotes(story), ...describeSample(story.latestElection, name)]
+      : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
+    ...describeSample(story.objections, name),
+    ...isRecorded ? [] : describeFold(story),
+    ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
+    ...verdict,
+  ];
+}
+
+export function isBrief({ isRecorded, report, story: { events, ignored } }: FoldedLog): boolean {
+  return isRecorded && report.verdict !== "failed" && events.count + ignored.count > MAX_LISTED_NOTES;
+}
+
+function countNotes({ counts: { ignored: types, jumps, restarts }, ignored }: LogSummary): string {
+  const byType = [...types].sort(([, a], [, b]) => b - a).map(([type, count]) => `${formatNumber(count)} ${type}`);
+  const counts = [
+    many(restarts, "restart"),
+    ...jumps > 0 ? [`${many(jumps, "jump")} to another state`] : [],
+    many(ignored.count, "ignored message") + (byType.length > 0 ? ` (${byType.join(", ")})` : ""),
+  ];
+  return `  ${listInWords(counts)}. explain and replay --json have the details.`;
+}
+
+function describeFold({ fold }: LogSummary): readonly string[] {
+  return [
+    fold.length < MAX_FOLDED_LINES ? "  Line by line:" : `  The first ${MAX_FOLDED_LINES} inputs:`,
+    ...fold.flatMap(({ changes, input, line, node, sent: [first = "nothing", ...others] }) => [
+      `    line ${line}: node ${node} gets ${input} and sends ${first}`,
+      ...others.map((other) => `      and ${other}`),
+      ...changes.length > 0 ? [`      ${changes.join(", ")}`] : [],
+    ]),
+  ];
+}
+
+function describeSample({ count, first, last }: EventSample, name: string): readonly string[] {
+  const formatEvent = ({ file = name, line, node, text }: NotableEvent): string =>
+    `  ${file === name ? "line " : `${file}:`}${line}: node ${node} ${text}`;
+  const between = count - first.length - last.length;
+  return [
+    ...first.map(formatEvent),
+    ...between > 0 ? [`  … and ${formatNumber(between)} more`] : [],
+    ...last.map(formatEvent),
+  ];
+}
+
+export function toJson({ joining, name, nodes, report, story }: FoldedLog): object {
+  const { file: _file, violations: _violations, hints: _hints, ...details } = report;
+  return {
+    name,
+    ...joining.isJoined && { joined: joining.files },
+    ...details,
+    summary: summaryToJson(story.summary),
+    nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({ id, role, term, commit, last })),
+    fold: story.fold,
+    events: story.events,
+    ignored: story.ignored,
+    objections: story.objections,
+  };
+}

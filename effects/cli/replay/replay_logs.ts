@@ -1,0 +1,124 @@
+// `replay` for message logs: checks the safety rules, and folds the reducer over the messages.
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import type { NodeId } from "../../../core/entry.ts";
+import { many } from "../../replay/common/describe.ts";
+import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
+import type { HooksFor } from "../../replay/message_log/replay_files.ts";
+import { LogSummary } from "../../replay/message_log/report/log_summary.ts";
+import { describeJoining } from "../../replay/message_log/report/report.ts";
+import type { SkippedFile } from "../../replay/open/read_recordings.ts";
+import type { Reducer } from "../../replay/recording/run.ts";
+import { addSummary, emptySummary } from "../../replay/recording/summary.ts";
+import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
+import { listInWords, nodesInWords } from "../../runtime/words.ts";
+import type { ExitCode } from "../exit_code.ts";
+import type { Output } from "../terminal/output.ts";
+import { checkLogFiles } from "./check_log_files.ts";
+import { type FoldedLog, formatLog, isBrief, toJson } from "./describe_logs.ts";
+import { replayResultToJson } from "./describe_recordings.ts";
+import type { FoundInput } from "./options.ts";
+import { describeSummary, reasonRows, reasonsInOneRow } from "./replay_statistics.ts";
+import { conclude, type Outcome } from "./verdict.ts";
+
+const MAX_LISTED_NODES = 12;
+
+/** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
+export function replayLogs(
+  { files, json, skipped = [], strict = false }: FoundInput,
+  output: Output,
+  step?: Reducer,
+): TaskEither<Problem, ExitCode> {
+  const began = performance.now();
+  return pipe(
+    attempt(() => foldFiles(files, skipped, step, output)),
+    TE.map((logs): ExitCode => {
+      const seconds = (performance.now() - began) / 1000;
+      const total = emptySummary();
+      for (const { story } of logs) addSummary(total, story.summary);
+      const violations = logs.flatMap(({ report }) => report.violations);
+      const hints = logs.flatMap(({ report }) => report.hints);
+      const end = conclude({ ...outcomeOfLogs(logs), skipped }, strict);
+      if (json) {
+        output.out(
+          JSON.stringify({
+            ...replayResultToJson([], total, seconds),
+            recordings: logs.map(toJson),
+            violations,
+            hints,
+            ...end.json,
+          }),
+        );
+      } else {
+        // The totals count the reducer's steps, which say nothing about another implementation.
+        const totals = logs.some(({ report }) => report.isIllustration)
+          ? []
+          : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
+        const joining = describeJoining(logs.map(({ joining }) => joining));
+        for (const line of [...joining, ...logs.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
+      }
+      return end.code;
+    }),
+  );
+}
+
+function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
+  const rules = new Set(logs.flatMap(({ report }) => report.violations.map(({ rule }) => rule)));
+  const objections = logs.reduce((sum, { story }) => sum + story.objections.count, 0);
+  const messages = logs.reduce((sum, { report }) => sum + report.messages, 0);
+  return {
+    failures: [
+      ...rules.size > 0 ? [`the run breaks ${listInWords([...rules])}`] : [],
+      ...objections > 0 ? [`the reducer objects to ${many(objections, "input")}`] : [],
+    ],
+    // Lost lines are the usual reason why other files are checked apart.
+    omissions: logs.toSorted((a, b) => Number(b.hasLosses) - Number(a.hasLosses)).flatMap(({ report }) =>
+      report.incompleteBecause ?? []
+    ),
+    hostHints: logs.flatMap(({ hostHints }) => hostHints),
+    success: `No safety rule is broken in ${many(messages, "message")}.`,
+  };
+}
+
+async function foldFiles(
+  files: readonly string[],
+  skipped: readonly SkippedFile[],
+  step: Reducer | undefined,
+  output: Output,
+): Promise<readonly FoldedLog[]> {
+  // Another reducer may read the commands.
+  const maxPayloadBytes = step === undefined ? MAX_PAYLOAD_BYTES : Infinity;
+  const emptyFiles = skipped.filter(({ isEmpty }) => isEmpty).map(({ file }) => file);
+  const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
+  const hooksFor: HooksFor = (lines) => {
+    const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
+    return {
+      onEvent: (event, steps, isExact) => {
+        story.begin(event);
+        if (steps.length > 0) active.add(event.node);
+        for (const step of steps) story.take(step, isExact);
+      },
+    };
+  };
+  const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles })());
+  return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, losses, names } }, i) => {
+    const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
+    const ids = report.isIllustration
+      ? new Set(
+        groups.flatMap(({ events }) => [
+          ...new Set(events.map(({ happened, node }) => "message" in happened ? node : 0)),
+        ]).filter((id) => id !== 0),
+      )
+      : nodes.map(({ id }) => id);
+    const sorted = [...ids].sort((a, b) => a - b);
+    const receivers = sorted.length === 0
+      ? ""
+      : sorted.length > MAX_LISTED_NODES
+      ? many(sorted.length, "node")
+      : names.inText(nodesInWords(sorted));
+    const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
+    const [{ story }, hasLosses] = [folds[i], losses.length > 0];
+    return { name: report.file, hasLosses, isRecorded, joining, story, report, nodes, receivers, hostHints };
+  });
+}

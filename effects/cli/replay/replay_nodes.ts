@@ -1,0 +1,105 @@
+// `replay` for node recordings: compares each recorded step with the reducer's.
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
+import { pipe } from "fp-ts/lib/function.js";
+import { many } from "../../replay/common/describe.ts";
+import { DetailedReplay, withExpected, withGuess, type WrongStep } from "../../replay/edit/wrong_step.ts";
+import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
+import type { CutEnd } from "../../replay/recording/replayed.ts";
+import type { Reducer } from "../../replay/recording/run.ts";
+import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
+import { attempt, type Problem } from "../../runtime/problem.ts";
+import type { ExitCode } from "../exit_code.ts";
+import { type Output, type Progress, withProgress } from "../terminal/output.ts";
+import {
+  describeUnfinished,
+  type DetailedReplayResult,
+  formatResult,
+  type ReplayResult,
+  replayResultToJson,
+  unfinishedRuns,
+  withDetails,
+} from "./describe_recordings.ts";
+import { remainingBytes } from "./input.ts";
+import type { FoundInput } from "./options.ts";
+import { describeSummary } from "./replay_statistics.ts";
+import { conclude, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";
+
+/** Replays node recordings. `step` defaults to the core's reducer. */
+export function replayNodes(
+  { files, json, skipped = [], strict = false, unfinished }: FoundInput,
+  output: Output,
+  step?: Reducer,
+): TaskEither<Problem, ExitCode> {
+  const say = (line: string): void => void (json || output.out(line));
+  const began = performance.now();
+  return pipe(
+    openRecordings(files),
+    TE.flatMap((recordings) =>
+      withProgress(output, remainingBytes(recordings), (bar) => attempt(() => replayAll(recordings, step, bar, say)))
+    ),
+    TE.map(({ replayed, total }): ExitCode => {
+      const seconds = (performance.now() - began) / 1000;
+      const open = unfinished ? [] : unfinishedRuns(replayed);
+      const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, strict);
+      if (json) {
+        const result = replayResultToJson(replayed.map(withDetails), total, seconds);
+        output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
+      }
+      for (const line of describeSummary(total, seconds)) say(line);
+      for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
+      end.lines.forEach(say);
+      return end.code;
+    }),
+  );
+}
+
+function outcomeOfRecordings(
+  replayed: readonly ReplayResult[],
+  unfinished: readonly CutEnd[],
+  total: RunSummary,
+): Omit<Outcome, "skipped"> {
+  const differences = replayed.reduce((sum, { differences }) => sum + differences.length, 0);
+  return {
+    failures: [
+      ...differences > 0 ? [`the reducer differs in ${many(differences, "run")}`] : [],
+      ...unfinished.length > 0 ? [`the end record is missing in ${many(unfinished.length, "run")}`] : [],
+    ],
+    omissions: replayed.flatMap(({ name, summary: { leftOut, unreachable } }) => [
+      ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
+      ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
+    ]),
+    hostHints: [],
+    success: `Replayed ${many(total.steps, "step")} without a difference.`,
+    scope: ONLY_STEPS_COMPARED,
+  };
+}
+
+async function replayAll(
+  recordings: readonly OpenRecording[],
+  step: Reducer | undefined,
+  bar: Progress,
+  say: (line: string) => void,
+): Promise<{ readonly replayed: readonly DetailedReplayResult[]; readonly total: RunSummary }> {
+  const total = emptySummary();
+  const replayed: DetailedReplayResult[] = [];
+  const count = { bytes: 0 };
+  for (const { name, records } of recordings) {
+    const replay = new DetailedReplay(step);
+    for await (const some of records(count)) {
+      for (const placed of some) replay.take(placed);
+      await bar.update(count.bytes, total.steps + replay.summary.steps);
+    }
+    const { cuts, summary } = replay;
+    addSummary(total, summary);
+    const wrong: WrongStep[] = [];
+    for (const one of replay.wrong) {
+      wrong.push(withGuess(step === undefined ? one : await withExpected(one, records())));
+    }
+    const one = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong };
+    replayed.push(one);
+    bar.makeRoom();
+    for (const line of formatResult(one, recordings.length > 1)) say(line);
+  }
+  return { replayed, total };
+}
