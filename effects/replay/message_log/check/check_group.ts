@@ -1,4 +1,5 @@
 // Checks the events of one Raft group against the safety rules, and folds them through the reducer.
+import type { NodeId } from "../../../../core/entry.ts";
 import { checkApplied, withSilentEntry } from "./applied.ts";
 import { checkOrder } from "./driven/check_driven.ts";
 import type { Events } from "../events/log_event.ts";
@@ -6,6 +7,11 @@ import { ForeignCheck } from "./foreign_check.ts";
 import { type GroupOptions, type GroupResult, withStatements } from "./group_options.ts";
 import { NativeCheck } from "./native_check.ts";
 import { surveyEvents } from "./survey_events.ts";
+
+/** Applied commands can contradict each other even if no node has a message. */
+export function hasAnythingToCheck(events: Events, nodes: readonly NodeId[]): boolean {
+  return nodes.length > 0 || events.some(({ happened }) => "applied" in happened);
+}
 
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   const [{ native }, surveyed] = [options, surveyEvents(events, options)];

@@ -98,3 +98,12 @@ export interface CheckedLog {
 export function hasFailed({ outcome }: Pick<LoggedTest, "outcome">): boolean {
   return outcome === "failed" || outcome === "unfinished";
 }
+
+/** Completes a group with what its log and its result say about it. */
+export function checkedGroupOf(
+  { format, isCommitAmbiguous, names: { nameOf } }: ParsedLog,
+  group: Pick<CheckedGroup, "driven" | "events" | "isUnit" | "nodes" | "played" | "result" | "test">,
+): CheckedGroup {
+  const { gap, voters } = group.result;
+  return { ...group, format, voters, gap, nameOf, isCommitAmbiguous, facts: group.driven?.facts };
+}
