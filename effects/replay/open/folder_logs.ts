@@ -8,11 +8,12 @@ import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { describeOtherCompression } from "../../runtime/input/gzip.ts";
 import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
-import { type Opening, openingOf } from "../message_log/classify/opening.ts";
+import { type Opening, openingOf, opensAsNative, opensWithMessages } from "../message_log/classify/opening.ts";
 import { runPasses, SavedLog } from "../message_log/lines/saved_log.ts";
 import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
 import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
+import { isStandaloneLog } from "../message_log/classify/handwritten.ts";
 
 export interface FolderLogs {
   readonly files: readonly string[];
@@ -75,7 +76,7 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
     (native.size === 0 && isCurrent(one) && one.name.endsWith(".jsonl") && one.opening.kind === "steps");
   const logs = rotations.filter((rotation) => rotation.some(hasMessages) || rotation.some(isCurrentRun))
     .map((rotation) =>
-      rotation.filter((one) => native.size === 0 || isCurrentRun(one) || !isHandwritten(one, rotation))
+      rotation.filter((one) => native.size === 0 || isCurrentRun(one) || !isStandaloneLog(one.opening, rotation))
     );
   const hasRun = native.size > 0 || logs.some((rotation) => rotation.length > 1 && rotation.some(isCurrentRun));
   const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
@@ -199,17 +200,12 @@ async function opened(files: readonly Generation[]): Promise<Rotation> {
 /** Any file may be opened here, such as a large one of JSON data. */
 const MAX_OPENING_CHARS = 2 ** 26;
 
-function isNative({ opening: { kind } }: Candidate): boolean {
-  return kind === "header" || kind === "steps";
+function isNative({ opening }: Candidate): boolean {
+  return opensAsNative(opening);
 }
 
-/** Whether a file without a header is a log of its own, because `recordLog` has written none of the files like it. */
-function isHandwritten(one: Candidate, rotation: Rotation): boolean {
-  return hasMessages(one) && one.opening.kind !== "header" && !rotation.some(({ opening }) => opening.isProgramOutput);
-}
-
-function hasMessages(one: Candidate): boolean {
-  return isNative(one) || one.opening.kind === "foreign";
+function hasMessages({ opening }: Candidate): boolean {
+  return opensWithMessages(opening);
 }
 
 /** The files of the current run: back from the newest of each log, until each node's first start. */
@@ -271,7 +267,7 @@ function skippedIn(rotations: readonly Rotation[], read: ReadonlySet<string>): r
         const reason = kind === "empty" ? "it is empty" : "it has no Raft messages";
         return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead), isEmpty: true };
       }
-      if (!rotation.some(isRead) || !isNative(one) || isHandwritten(one, rotation)) {
+      if (!rotation.some(isRead) || !isNative(one) || isStandaloneLog(one.opening, rotation)) {
         const lacksHeader = kind === "steps" && one.opening.isProgramOutput && one.opening.clock === null;
         return { file, reason: lacksHeader ? NO_HEADER : OTHER_LOG, mayHoldMessages: true };
       }

@@ -64,7 +64,7 @@ export class NativeCheck extends RuleCheck {
     if ("message" in happened) this.#checkOwnVote(happened.message, line);
     if ("state" in happened) this.#checkRestart(happened, line);
     if ("state" in happened) this.#reducerCheck.started(happened.state, line);
-    if (!this.#reducerCheck.isInSync) this.#hostCheck?.stop();
+    if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
     if ("state" in happened) this.#hostCheck?.started(happened.state, line, happened.isRepeated);
     this.#apply(event);
   }

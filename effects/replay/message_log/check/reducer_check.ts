@@ -139,6 +139,8 @@ export interface ReducerCheckOptions {
 export class ReducerCheck {
   /** Whether a recorded log differs from the reducer at its first message, which means that its beginning is missing. */
   hasWrongStart = false;
+  /** Whether a node whose inputs are logged has sent a message that its reducer did not produce. */
+  hasDifference = false;
   readonly #options: ReducerCheckOptions;
   readonly #hosts: HostView[] = [];
   readonly #sent = new SentMessages();
@@ -153,13 +155,13 @@ export class ReducerCheck {
   readonly #statedEnds = new Map<NodeId, EntryId>();
   /** By voter and candidate, the term of the latest vote request whose log is older than that entry. */
   readonly #staleTerms = new Map<string, number>();
-  #isInSync = true;
+  /** Whether a reducer has produced every message so far. A message from a node without inputs also makes it false. */
+  #areAllMessagesReplayed = true;
   /** Whether the replayed states can be trusted. A recorded node's state does not depend on the logs of its peers. */
   #areStatesExact = true;
   /** The first conflict between replayed states that may be wrong. */
   #unproven: { readonly line: number; readonly text: string } | null = null;
   #hasMatched = false;
-  #hasNoted = false;
   #hasNotedAnswer = false;
 
   constructor(options: ReducerCheckOptions) {
@@ -173,11 +175,6 @@ export class ReducerCheck {
       ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)).map(withoutLongScans),
       ...this.#clusterChecks,
     ]);
-  }
-
-  /** Whether every message so far is one that its sender's reducer produced, or comes from a node without inputs. */
-  get isInSync(): boolean {
-    return !this.#hasNoted;
   }
 
   started(node: Node, line: number): void {
@@ -251,9 +248,9 @@ export class ReducerCheck {
       const isOpposite = !isRecorded && sent !== undefined && isOppositeAnswer(logged, sent.message);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
         report(unsentMessageViolation(logged, line, sent?.line));
-      } else if (!this.#hasNoted || (isOpposite && !this.#hasNotedAnswer)) {
+      } else if (!this.hasDifference || (isOpposite && !this.#hasNotedAnswer)) {
         // The first difference is often harmless, and must not hide a wrong answer.
-        const what = this.#hasNoted
+        const what = this.hasDifference
           ? "has the opposite of the reducer's answer"
           : "is the first to differ from the reducer";
         const difference = explainDifference(logged, sent?.message, sender);
@@ -264,20 +261,20 @@ export class ReducerCheck {
             `${difference === null ? "" : `${capital(difference)}. `}The log may omit inputs of that node.`,
         );
       }
-      this.#hasNoted = true;
+      this.hasDifference = true;
       this.#doubtful.add(sender.id);
     }
-    this.#isInSync = false;
-    this.#areStatesExact &&= isRecorded && !this.#hasNoted;
+    this.#areAllMessagesReplayed = false;
+    this.#areStatesExact &&= isRecorded && !this.hasDifference;
   }
 
   #isContradiction(logged: PeerMessage, sender: Node, sent: PeerMessage | undefined): boolean {
     const { isComplete, isRecorded } = this.#options;
-    const isExact = isComplete() && this.#isInSync;
+    const isExact = isComplete() && this.#areAllMessagesReplayed;
     if (isRecorded && isExact) return true;
     if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
       // An omitted input can explain a refusal, but hardly a vote.
-      return isExact || (logged.granted && (this.#isInSync || (!isRecorded && this.#mustRefuse(logged))));
+      return isExact || (logged.granted && (this.#areAllMessagesReplayed || (!isRecorded && this.#mustRefuse(logged))));
     }
     if (logged.type === "AppendResponse" && sent?.type === logged.type && sent.term === logged.term) {
       return isExact && O.isNone(logged.hint) !== O.isNone(sent.hint);
@@ -316,7 +313,7 @@ export class ReducerCheck {
         if (!(error instanceof Violation)) throw error;
         this.#checks.delete(check); // its history is inconsistent from here on
         const needsExactStates = this.#clusterChecks.includes(check) ||
-          (check.name === APPLIED_CHECK && this.#hasNoted);
+          (check.name === APPLIED_CHECK && this.hasDifference);
         if (this.#areStatesExact || !needsExactStates) {
           this.#options.report(
             violation(line, { kind: "reducer-invariant", node: 0, check: check.name, description: error.message }),

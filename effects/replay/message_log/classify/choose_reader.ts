@@ -14,8 +14,10 @@ import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import { statementOf } from "../events/statements.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isTraceLine, TestReader } from "../formats/test_output/test_reader.ts";
-import { isUnreadable, type LogEvent, NodeNames } from "../events/log_event.ts";
+import { isDamagedMessage, isUnreadable, type LogEvent, NodeNames } from "../events/log_event.ts";
 import {
+  EMBEDDED_HEADER,
+  endsLikeRecordedHeader,
   isRecordedLine,
   PROGRAM_STEP,
   RECORDED_HEADER_START,
@@ -78,8 +80,7 @@ const LOOSE_MESSAGE =
 const NATIVE_START = /^[\s[]*\{?\W?(?:nodes?|type|version|voters)["']?:/;
 /** The field of a native header that `recordLog` always writes, beside `nodes` or on a line of its own. */
 const DISK_FIELD = /^[\s[]*(?:\{(?=.*"nodes").*)?"disk"\s*:\s*"(?:logged|instant)"/i;
-/** A header of `recordLog`, or an input that only it logs, anywhere in a line or in one of its strings. */
-const EMBEDDED_HEADER = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
+/** An input that only `recordLog` logs, anywhere in a line or in one of its strings. */
 const RECORDED_INPUT = /"message\\*":\{\\*"type\\*":\\*"(?:Tick\\*",\\*"random|Persisted|Applied)\\*"/;
 const NODE_LIST = /^[\s[{]*"nodes": ?\[/;
 const GO_FAILURE = /^--- FAIL: |^panic: /;
@@ -192,9 +193,9 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   const sourcesByNode = new Map<string, Set<string | null>>();
   const isSafe = ({ source, text }: SavedLine): boolean => {
     if (isRecordedLine(text)) {
-      seen.header ||= text.endsWith('"logged"}');
+      seen.header ||= endsLikeRecordedHeader(text);
       seen.ownInput ||= RECORDED_INPUT.test(text) && (source !== null || PROGRAM_STEP.test(text));
-      if (text.endsWith('"logged"}')) headerSources.add(source);
+      if (endsLikeRecordedHeader(text)) headerSources.add(source);
       const node = headerSources.has(source) ? undefined : RECORDED_STEP.exec(text)?.[1];
       if (node !== undefined) entryOf(sourcesByNode, node, () => new Set()).add(source);
       firstOutcome ??= OUTCOME.test(text) ? text : undefined;
@@ -387,8 +388,7 @@ class FactCollector implements Facts {
     this.#note("protobuf", messages > 0 && (format === "tinykv" || format === "etcd"));
     this.#note("paperRpc", messages > 0 && !hasAnyHeader && PAPER_FIELD.test(line));
     this.#note("finding", format === "etcd-trace");
-    // Any other line that mentions an RPC may be debug output.
-    this.#note("damagedMessage", events.some((event) => isUnreadable(event) && event.resembles?.length !== 0));
+    this.#note("damagedMessage", events.some(isDamagedMessage));
     return events;
   }
 

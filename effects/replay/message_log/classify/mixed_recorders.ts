@@ -1,7 +1,7 @@
 // Recognizes the lines of several recorders under one prefix, as when the nodes of one program share a logger.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { RECORDED_STEP, recordedHeaderStart } from "../formats/native/log_line.ts";
+import { endsLikeRecordedHeader, RECORDED_STEP, recordedHeaderStart } from "../formats/native/log_line.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
 
 export class MixedRecorders {
@@ -14,7 +14,7 @@ export class MixedRecorders {
     // A header may be lost here.
     if (interruption !== undefined) this.#nodes.clear();
     if (source === null) return;
-    const header = text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
+    const header = endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (header >= 0) return void this.#nodes.set(source, new Set(nodesIn(text.slice(header))));
     const [step, nodes] = [RECORDED_STEP.exec(text), this.#nodes.get(source)];
     if (step?.index !== 0 || nodes === undefined) return;

@@ -2,8 +2,15 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
-import { isUnreadable, MAX_LINE_CHARS } from "../events/log_event.ts";
-import { isHeaderLine, PROGRAM_STEP, RECORDED_STEP, recordedHeaderStart } from "../formats/native/log_line.ts";
+import { isDamagedMessage, MAX_LINE_CHARS } from "../events/log_event.ts";
+import {
+  EMBEDDED_HEADER,
+  endsLikeRecordedHeader,
+  isHeaderLine,
+  PROGRAM_STEP,
+  RECORDED_STEP,
+  recordedHeaderStart,
+} from "../formats/native/log_line.ts";
 import { isRecordedStep } from "../formats/native/log_reader.ts";
 import { isEndOfObject } from "../lines/restore_lines.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
@@ -40,14 +47,19 @@ const OPENING_STEPS = 200;
 /** Two fields of the header of `recordLog`, if it is spread over several lines. */
 const [NODES_FIELD, DISK_FIELD] = [/"nodes": ?\[/, /^\s*"disk": ?"logged"/];
 
-/** That header on one line, also in a string of an unknown logger. */
-const RECORDED_TRACE = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
-
 export function* openingOf(log: SavedLog): Passes<Opening> {
   const reader = new OpeningReader();
   yield* log.read((line) => reader.take(line));
   const { at, beginsWithinLine, clock, isFirstStart, isProgramOutput, isRecorded, kind, nodes } = reader;
   return { kind, isRecorded, isProgramOutput, isFirstStart, beginsWithinLine, nodes: [...nodes], at, clock };
+}
+
+export function opensAsNative({ kind }: Opening): boolean {
+  return kind === "header" || kind === "steps";
+}
+
+export function opensWithMessages(opening: Opening): boolean {
+  return opensAsNative(opening) || opening.kind === "foreign";
 }
 
 class OpeningReader {
@@ -78,7 +90,7 @@ class OpeningReader {
     }
     if (text.trim() === "" && interruption?.isCertain !== true) return true;
     if (this.kind === "empty") [this.beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
-    const header = text.startsWith("{") && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
+    const header = text.startsWith("{") && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (header < 0 && !isRecordedStep(text)) return this.#takeOther(line);
     const isAtStart = header === 0 && !this.beginsWithinLine;
     this.kind = (isAtStart && source === null) || (header < 0 && this.#listsNodes) ? "header" : "steps";
@@ -89,7 +101,7 @@ class OpeningReader {
 
   #takeStep({ at, source, text }: SavedLine): boolean {
     const [, node, time] = RECORDED_STEP.exec(text) ?? [];
-    this.isProgramOutput ||= source !== null || text.endsWith('"logged"}') || PROGRAM_STEP.test(text);
+    this.isProgramOutput ||= source !== null || endsLikeRecordedHeader(text) || PROGRAM_STEP.test(text);
     if (node !== undefined) this.nodes.add(Number(node));
     // A header has only its collector's time, and that clock may differ from the host's.
     if (node !== undefined && this.at === null) {
@@ -101,14 +113,12 @@ class OpeningReader {
   #takeOther(line: SavedLine): boolean {
     const events = this.#foreign.take(line.text, line);
     this.#hasNodesField ||= NODES_FIELD.test(line.text);
-    const isHeader = RECORDED_TRACE.test(line.text) || (this.#hasNodesField && DISK_FIELD.test(line.text));
+    const isHeader = EMBEDDED_HEADER.test(line.text) || (this.#hasNodesField && DISK_FIELD.test(line.text));
     if ((events.length > 0 && this.#foreign.messages > 0) || isHeader) {
       [this.kind, this.at] = [this.#listsNodes ? "header" : "foreign", events.at(0)?.at ?? null];
       return false;
     }
-    // Any other line that mentions an RPC may be debug output.
-    const isDamaged = events.some((event) => isUnreadable(event) && event.resembles?.length !== 0);
-    if (this.kind !== "damaged") this.kind = isDamaged ? "damaged" : "text";
+    if (this.kind !== "damaged") this.kind = events.some(isDamagedMessage) ? "damaged" : "text";
     return true;
   }
 }

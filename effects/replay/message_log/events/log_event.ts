@@ -15,6 +15,9 @@ import type { LogFormat } from "./format_traits.ts";
 /** The limit for a message of a foreign log, and for a JSON object that spans several lines. */
 export const MAX_LINE_CHARS: number = 1 << 24;
 
+/** Smaller times count from the start of a process, or have no year. */
+export const MIN_UNIX_MS = 1e11;
+
 /** In a shorter log, it may be chance that each node's lines are adjacent. */
 export const MIN_CONCATENATED_EVENTS = 10;
 
@@ -146,6 +149,11 @@ export function writerOf({ node, writer }: LogEvent): NodeId {
 
 export function isUnreadable({ happened }: LogEvent): boolean {
   return "marker" in happened && happened.marker === "unreadable";
+}
+
+/** Whether the line is a message that cannot be read. Any other line that mentions an RPC may be debug output. */
+export function isDamagedMessage(event: LogEvent): boolean {
+  return isUnreadable(event) && event.resembles?.length !== 0;
 }
 
 /** The event for a line that may hold a message, but is not fully understood. */

@@ -29,14 +29,12 @@ import {
   type JoinHooks,
   type ProcessLog,
 } from "../parse/process_log.ts";
+import type { Confirmations } from "../runs/find_clusters.ts";
 
-/** How well the logs confirm each other. */
-export class Agreement {
-  /** The deliveries that were never sent, and that no lost ending explains. */
+/** What a merge has found out about its logs. */
+export class Agreement implements Confirmations {
   contradicted = 0;
-  /** The deliveries of messages that were sent, from the first contradiction on. */
   confirmedSince = 0;
-  /** The appends with data that arrived as they were sent, and that arrived with other data. */
   sameData = 0;
   otherData = 0;
   /** The nodes that sent messages and have no log. */

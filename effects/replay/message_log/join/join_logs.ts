@@ -8,7 +8,7 @@ import { LazyList } from "../../common/lazy_list.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
-import { type Cluster, findClusters, livesInOrder } from "../runs/find_clusters.ts";
+import { type Cluster, findClusters, isOneRun, livesInOrder } from "../runs/find_clusters.ts";
 import type { Hole, Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
 import { type Life, Outline, outlinesOf } from "../runs/outline.ts";
@@ -180,19 +180,6 @@ function findRuns(
     });
   });
   return { runs, found: new Map(evidence.flatMap(({ holes }) => [...holes])) };
-}
-
-/**
- * Separate runs stop confirming each other where they diverge. If a host alters or makes up a message, the answers to it
- * are confirmed again, but that is trusted only if the logs cannot be those of several runs.
- */
-function isOneRun(
-  { confirmedSince, contradicted, otherData, sameData }: Agreement,
-  mayBeSeveralRuns: boolean,
-): boolean {
-  return mayBeSeveralRuns
-    ? contradicted + otherData === 0
-    : confirmedSince >= 2 * contradicted && sameData >= otherData;
 }
 
 function mergeCluster(cluster: Cluster, hooks: JoinHooks): Merge {

@@ -15,7 +15,7 @@ import { withoutEscapes } from "../../../runtime/input/text_decoder.ts";
 import { splitLines } from "../../../runtime/input/text_lines.ts";
 import { timeOf, TIMESTAMP } from "../formats/foreign/timestamp.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
-import { isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../formats/native/log_line.ts";
+import { endsLikeRecordedHeader, isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../formats/native/log_line.ts";
 import { withoutCodePage } from "./code_page.ts";
 import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
 import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
@@ -218,7 +218,7 @@ export class LineRestorer {
   #withoutOwnPrefix(line: SavedLine): SavedLine {
     if (this.#hasOwnPrefix === false) return line;
     const { source, text } = line;
-    const header = this.#hasOwnPrefix || text.endsWith('"logged"}') ? text.search(RECORDED_HEADER) : -1;
+    const header = this.#hasOwnPrefix || endsLikeRecordedHeader(text) ? text.search(RECORDED_HEADER) : -1;
     const step = this.#hasOwnPrefix ? text.search(RECORDED_STEP) : -1;
     const prefix = text.slice(0, Math.max(0, step < 0 ? header : step));
     if (NO_PREFIX.test(prefix)) return line;

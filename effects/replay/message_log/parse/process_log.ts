@@ -52,9 +52,6 @@ export function groupOf({ file, recorder }: ProcessLog): number {
   return recorder?.group ?? file;
 }
 
-/** Smaller times count from the start of a process. */
-export const MIN_UNIX_MS = 1e11;
-
 export interface Seam extends Interruption {
   /** The position of the first event after it. */
   readonly position: number;

@@ -17,10 +17,11 @@ import { entryOf } from "../../common/entry_of.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";
 import { isSameState } from "../formats/native/log_writer.ts";
 import type { Life, Outline } from "./outline.ts";
-import { isEmpty, MIN_UNIX_MS } from "../parse/process_log.ts";
+import { isEmpty } from "../parse/process_log.ts";
 import { byFiles, haveRunTogether, orderOfProcesses } from "./process_order.ts";
 import { compareStarts, haveSameEntry, isUnbroken, keepsState } from "./stored_states.ts";
 import { consecutiveRuns, isNumbered, mayHideRuns, uninterruptedRuns } from "./numbered_runs.ts";
+import { MIN_UNIX_MS } from "../events/log_event.ts";
 
 /** Processes that are taken for one run. */
 export type Cluster = readonly Outline[];
@@ -182,6 +183,32 @@ function tiesOf(
   const isMutual = ([receiver, sender]: Tie): boolean =>
     entryOf(senders, parts.of(sender), () => sendersTo(parts.of(sender))).has(parts.of(receiver));
   return { mutual: ties.filter(isMutual), oneWay: ties.filter((one) => !isMutual(one)) };
+}
+
+/** How well merged logs confirm each other. */
+export interface Confirmations {
+  /** The deliveries that were never sent, and that no lost ending explains. */
+  readonly contradicted: number;
+  /** The deliveries of messages that were sent, from the first contradiction on. */
+  readonly confirmedSince: number;
+  /** The appends with data that arrived as they were sent, and that arrived with other data. */
+  readonly sameData: number;
+  readonly otherData: number;
+}
+
+/**
+ * Whether a cluster of several parts has turned out to be one run, once its logs are merged.
+ *
+ * Separate runs stop confirming each other where they diverge. If a host alters or makes up a message, the answers to it
+ * are confirmed again, but that is trusted only if the logs cannot be those of several runs.
+ */
+export function isOneRun(
+  { confirmedSince, contradicted, otherData, sameData }: Confirmations,
+  mayBeSeveralRuns: boolean,
+): boolean {
+  return mayBeSeveralRuns
+    ? contradicted + otherData === 0
+    : confirmedSince >= 2 * contradicted && sameData >= otherData;
 }
 
 // ---- Stored states ----

@@ -4,7 +4,8 @@ import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { compareStarts, isUnbroken } from "./stored_states.ts";
 import type { Life, Outline } from "./outline.ts";
-import { groupOf, MIN_UNIX_MS, type Recorder } from "../parse/process_log.ts";
+import { groupOf, type Recorder } from "../parse/process_log.ts";
+import { MIN_UNIX_MS } from "../events/log_event.ts";
 
 /** One node in one process. It has several lives if the process has lost lines. */
 interface Process {

@@ -10,16 +10,16 @@ import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import { resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
 import { isFromLeader } from "../../common/message_origin.ts";
-import { type Events, type LogEvent, messageOf, NodeNames, writerOf } from "../events/log_event.ts";
+import { type Events, type LogEvent, messageOf, MIN_UNIX_MS, NodeNames, writerOf } from "../events/log_event.ts";
 import { RECORDED_STEP } from "../formats/native/log_line.ts";
 import { EventPacker } from "../events/packed_events.ts";
 import { writersOf } from "../events/event_nodes.ts";
 import { splitRuns } from "./split_runs.ts";
 import { TestReader } from "../formats/test_output/test_reader.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../lines/file_names.ts";
-import { type Opening, openingOf } from "../classify/opening.ts";
+import { type Opening, openingOf, opensAsNative } from "../classify/opening.ts";
 import { type LogPart, type Passes, SavedLog } from "../lines/saved_log.ts";
-import { isHandwritten } from "../classify/handwritten.ts";
+import { isWholeHandwrittenLog } from "../classify/handwritten.ts";
 
 export interface FoundLogs {
   /** In the order of the given files. */
@@ -42,9 +42,6 @@ interface Part extends Generation {
   readonly beginsRun?: boolean;
   readonly isForeign?: boolean;
 }
-
-/** Smaller times count from the start of a process, or have no year. */
-const MIN_UNIX_MS = 1e11;
 
 /** A file begins a new run if this many of its first messages are behind the previous file. Fewer may just be late. */
 const MIN_REPEATED_MESSAGES = 3;
@@ -112,7 +109,7 @@ function* withHandwritten(
   logOf: (parts: readonly LogPart[]) => SavedLog,
 ): Passes<readonly Candidate[]> {
   const handwritten = new Set<Candidate>();
-  for (const one of candidates) if (yield* isHandwritten(logOf([one]))) handwritten.add(one);
+  for (const one of candidates) if (yield* isWholeHandwrittenLog(logOf([one]))) handwritten.add(one);
   return candidates.map((one) =>
     handwritten.has(one) && (one.opening.kind !== "steps" || handwritten.size === candidates.length)
       ? { ...one, opening: { ...one.opening, kind: "header", nodes: [] } }
@@ -158,7 +155,7 @@ function* chainsOf(
   logOf: (parts: readonly LogPart[]) => SavedLog,
   doubts: Map<number, string>,
 ): Passes<readonly (readonly Part[])[]> {
-  const isNative = candidates.some(({ opening: { kind } }) => kind === "header" || kind === "steps");
+  const isNative = candidates.some(({ opening }) => opensAsNative(opening));
   const names = new NodeNames();
   const contents: Content[] = [];
   for (const one of isNative ? [] : candidates) contents.push(yield* contentOf(logOf([one]), names));

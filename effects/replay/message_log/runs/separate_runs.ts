@@ -5,13 +5,18 @@
 // The check is then incomplete, and names the rule. They are also checked apart if joining them would hide a violation,
 // or if they cannot be read together. The report always says why.
 import { groupBy } from "../../../runtime/group_by.ts";
-import type { LogViolation } from "../report/report.ts";
 import { rotationsIn } from "../lines/file_names.ts";
 import type { FoundLogs } from "./rotation.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
 
+interface PlacedViolation {
+  readonly file: string;
+  readonly line: number;
+  readonly rule: string;
+}
+
 /** Returns the violations in some logs, or null if they cannot be read. */
-type Trial = (logs: readonly SavedLog[]) => Passes<readonly LogViolation[] | null>;
+type Trial = (logs: readonly SavedLog[]) => Passes<readonly PlacedViolation[] | null>;
 
 /** `names` are those of all given files. */
 export function* withSeparateRuns(found: FoundLogs, names: readonly string[], violationsIn: Trial): Passes<FoundLogs> {
@@ -43,7 +48,10 @@ export function* withSeparateRuns(found: FoundLogs, names: readonly string[], vi
   );
 }
 
-function inOtherFiles(violations: readonly LogViolation[], known: readonly LogViolation[]): readonly LogViolation[] {
+function inOtherFiles(
+  violations: readonly PlacedViolation[],
+  known: readonly PlacedViolation[],
+): readonly PlacedViolation[] {
   const accused = new Set(known.map(({ file }) => file));
   return violations.filter(({ file }) => !accused.has(file));
 }

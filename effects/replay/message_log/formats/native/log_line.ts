@@ -174,12 +174,20 @@ function headerIn(text: string): Readonly<Record<string, unknown>> | null {
 /** How `recordLog` begins a header. */
 export const RECORDED_HEADER_START = '{"version":"';
 
-/** How it ends a header whose nodes are already running. */
+/** Whether a line ends as every header of `recordLog` does. That is cheap to test, so it comes before any parsing. */
+export function endsLikeRecordedHeader(text: string): boolean {
+  return text.endsWith('"logged"}');
+}
+
+/** How `recordLog` ends a header whose nodes are already running. */
 export const REPEATED_HEADER_END = '"repeated":true,"disk":"logged"}';
 
 /** The starts of a header, and of a step or a state, exactly as `recordLog` writes them. They may follow any text. */
 export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
 export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;
+
+/** That header anywhere in a line, also in a string of an unknown logger. */
+export const EMBEDDED_HEADER: RegExp = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
 
 /** What a handwritten step rarely has: a host's report, a tick with a real random number, or a date. */
 export const PROGRAM_STEP: RegExp = /"type":"(?:Persisted|Applied)"|"random":\d\.\d{6}|^\{"node":\d+,"at":\d{12}/;

@@ -16,6 +16,7 @@ import type { EventReader, Interruption, LineOrigin, LogEvent } from "../../even
 import {
   decodeLine,
   type DiskMode,
+  endsLikeRecordedHeader,
   type EventLine,
   eventLineCodec,
   HEADER_EXAMPLE,
@@ -181,7 +182,7 @@ export class LogReader implements EventReader {
   /** A killed process may leave half a line. The file then ends, or continues with the header of the next process. */
   #objectsIn(text: string, line: number): readonly JsonObject[] {
     const mayBeRecorded = this.disk === "logged" || this.skipsText || this.#started.size === 0;
-    const start = mayBeRecorded && text.endsWith('"logged"}') ? recordedHeaderStart(text) : -1;
+    const start = mayBeRecorded && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (start >= 0) this.#dropHalfLine();
     else if (this.skipsText) this.#dropTruncatedLine();
     if (text !== "") {

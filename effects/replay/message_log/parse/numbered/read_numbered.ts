@@ -7,7 +7,7 @@ import { countUpTo } from "../../../common/binary_search.ts";
 import { DisjointSets } from "../../../common/disjoint_sets.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { LazyList } from "../../../common/lazy_list.ts";
-import { isEmpty, MIN_UNIX_MS, type ProcessLogs, type Recorder } from "../process_log.ts";
+import { isEmpty, type ProcessLogs, type Recorder } from "../process_log.ts";
 import { LogReader } from "../../formats/native/log_reader.ts";
 import type { ParsedFile } from "../parse_log.ts";
 import type { LogPart, Passes } from "../../lines/saved_log.ts";
@@ -20,7 +20,7 @@ import { logsOfStretches } from "./process_logs.ts";
 import type { OrderedLines, RecorderLines } from "./recorder_lines.ts";
 import { type Damage, type FileScan, type ScanContext, scanFiles } from "./scan_files.ts";
 import type { Note } from "../../events/notes.ts";
-import type { Events, LogEvent } from "../../events/log_event.ts";
+import { type Events, type LogEvent, MIN_UNIX_MS } from "../../events/log_event.ts";
 
 export interface NumberedLogs {
   readonly parsed: readonly ParsedFile[];

@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import { PackedNumbers } from "../../../common/packed_numbers.ts";
 import { pushTo } from "../../../common/push_to.ts";
 import type { LogEvent } from "../../events/log_event.ts";
-import { REPEATED_HEADER_END } from "../../formats/native/log_line.ts";
+import { endsLikeRecordedHeader, REPEATED_HEADER_END } from "../../formats/native/log_line.ts";
 import type { EventPacker } from "../../events/packed_events.ts";
 import type { LineDecoder } from "./line_decoder.ts";
 import type { NumberedLine } from "../../formats/native/marker.ts";
@@ -71,7 +71,7 @@ export class RecorderLines {
     this.#checksums.push(checksum);
     this.#lines.push(line);
     this.#rows.push(this.packer.length);
-    if (!text.endsWith('"logged"}')) {
+    if (!endsLikeRecordedHeader(text)) {
       const event = decoder.event(text, line);
       if ("state" in event.happened) this.#states.add(number);
       this.packer.push(event);
