@@ -44,7 +44,9 @@ async function check(
 ): Promise<CheckedFiles> {
   const counts = files.map(() => ({ bytes: 0, lines: 0 }));
   const total = { bytes: 0, lines: 0 };
-  let [checkedLines, latestLine, mergedLines] = [0, 0, 0];
+  let checkedLines = 0;
+  let latestLine = 0;
+  let mergedLines = 0;
   const checkMemory = heapGuard();
   const showProgress = (): void => {
     checkMemory();

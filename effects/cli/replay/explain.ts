@@ -83,7 +83,8 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
         : TE.fromEither(explainForeignLog(log, options, words))),
     TE.map(({ explained: { chapters, timelines }, input }): ExitCode => {
       const reports = reportsOf(input.recordings);
-      const [violations, hints] = [reports.flatMap((one) => one.violations), reports.flatMap((one) => one.hints)];
+      const violations = reports.flatMap((one) => one.violations);
+      const hints = reports.flatMap((one) => one.hints);
       if (json) {
         const nodes = [...new Set(timelines.flatMap(({ nodes }) => nodes))].sort((a, b) => a - b);
         const steps = timelines.reduce((sum, { length }) => sum + length, 0);
@@ -227,7 +228,9 @@ function combineClusters(
   return E.right([
     { title: "", sentences: [say(intro)] },
     ...timelines.flatMap((timeline, i): readonly Chapter[] => {
-      const [answer, extent, name] = [answers[i], timeRangeOf(timeline), `Cluster ${i + 1}`];
+      const answer = answers[i];
+      const extent = timeRangeOf(timeline);
+      const name = `Cluster ${i + 1}`;
       const scope = say(
         `Recorded on ${nodesInWords(timeline.nodes)}${extent === null ? "" : `, ${formatExtent(extent)}`}.`,
       );

@@ -41,7 +41,8 @@ export function replay(options: ReplayOptions, output: Output): TaskEither<Probl
     TE.bindW("replayFiles", ({ found }) => TE.fromEither(selectReplay(found))),
     TE.bindW("step", () => options.with === undefined ? TE.right(undefined) : loadReducer(options.with)),
     TE.flatMap(({ found, replayFiles, step }) => {
-      const [files, skipped] = [found.flatMap(({ files }) => files), found.flatMap(({ skipped = [] }) => skipped)];
+      const files = found.flatMap(({ files }) => files);
+      const skipped = found.flatMap(({ skipped = [] }) => skipped);
       for (const { file, reason } of skipped.filter(({ mayHoldMessages }) => mayHoldMessages)) {
         output.err(escapeControls(`warning: ${file} was not checked: ${reason}.`));
       }

@@ -118,7 +118,8 @@ async function foldFiles(
       ? many(sorted.length, "node")
       : names.inText(nodesInWords(sorted));
     const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
-    const [{ story }, hasLosses] = [folds[i], losses.length > 0];
+    const { story } = folds[i];
+    const hasLosses = losses.length > 0;
     return { name: report.file, hasLosses, isRecorded, joining, story, report, nodes, receivers, hostHints };
   });
 }

@@ -96,7 +96,9 @@ function* checkLogs(
     // Term 0 means "no term" from the parser on, and only all files together show that it is a real one.
     const isFromZero = !isNative(set.files[0]) && countsTermsFromZero(set.files.map(({ events }) => events));
     const parsed = isFromZero ? [] : [...set.files];
-    for (const { choice, log } of isFromZero ? set.files : []) parsed.push(yield* parseForeign(log, choice, names, 1));
+    if (isFromZero) {
+      for (const { choice, log } of set.files) parsed.push(yield* parseForeign(log, choice, names, 1));
+    }
     if (isFromZero) reviewStatements(parsed, names);
     const remarks = [
       ...set === sets[0] ? withoutMessages : [],

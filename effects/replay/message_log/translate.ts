@@ -148,7 +148,8 @@ export async function translateLogs(
     };
   }, { onProgress: checkMemory });
   return logs.flatMap(({ findings, report, story }, i) => {
-    const [{ moments, nodes }, { file }] = [collected[i], report];
+    const { moments, nodes } = collected[i];
+    const { file } = report;
     const { firstTime } = moments;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
     // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
@@ -200,7 +201,8 @@ interface NumberedPart extends RunPart {
 
 /** If a host steps old states, a state that the node has had before proves no restart. */
 function numbered(parts: readonly RunPart[], stepsOldStates: boolean): readonly NumberedPart[] {
-  let [run, steps] = [0, 0];
+  let run = 0;
+  let steps = 0;
   return parts.map((part) => {
     if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) {
       [run, steps] = [run + 1, part.isRepeated ? 1 : 0];
@@ -218,8 +220,10 @@ function* recordsWithPositions(
 ): Generator<PlacedRecord> {
   // Clocks are aligned run by run, so each run needs a start time, and steps that are timed from that start.
   const starts = new Map<number, number>();
-  for (const { inputs, run } of needsAlignment ? parts : []) {
-    if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments.timeOf(inputs[0].ms)));
+  if (needsAlignment) {
+    for (const { inputs, run } of parts) {
+      if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments.timeOf(inputs[0].ms)));
+    }
   }
   const dateOf = (run: number) => O.map((ms: number) => new Date(ms).toISOString())(O.fromNullable(starts.get(run)));
   const runs = parts.map(({ before, inputs, node, run }): Run => ({
@@ -228,7 +232,8 @@ function* recordsWithPositions(
     inputs,
     ended: false,
   }));
-  let [part, line] = [0, 0];
+  let part = 0;
+  let line = 0;
   for (const record of recordsOf(runs)) {
     if (record.type === "Segment" || record.type === "Gap") line = parts[part++].line;
     if (record.type !== "Steps") yield { record, place: placeOf(line) };

@@ -14,7 +14,8 @@ export function hasAnythingToCheck(events: Events, nodes: readonly NodeId[]): bo
 }
 
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {
-  const [{ native }, surveyed] = [options, surveyEvents(events, options)];
+  const { native } = options;
+  const surveyed = surveyEvents(events, options);
   const check = native === null
     ? new ForeignCheck(events, options, surveyed)
     : new NativeCheck(events, { ...options, native }, surveyed);

@@ -39,7 +39,8 @@ export class NativeCheck extends RuleCheck {
 
   constructor(events: Events, options: NativeOptions, surveyed: SurveyedEvents) {
     super(events, options, surveyed);
-    const [{ describeLine, native }, { recordingEnds, survey }] = [options, surveyed];
+    const { describeLine, native } = options;
+    const { recordingEnds, survey } = surveyed;
     this.#native = native;
     this.#recordingEnds = recordingEnds;
     this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);

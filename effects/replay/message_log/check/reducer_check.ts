@@ -200,7 +200,8 @@ export class ReducerCheck {
     forEachSent(outbox, (sent) => {
       if (COMPARED_TYPES.has(sent.type) && isFromPeer(sent)) this.#sent.add(sent);
     });
-    const [step, cluster] = [{ host: this.#updateHost(after), before, message, after, outbox }, { hosts: this.#hosts }];
+    const step = { host: this.#updateHost(after), before, message, after, outbox };
+    const cluster = { hosts: this.#hosts };
     this.#run(line, (check) => check.stepped?.(step, cluster));
   }
 
@@ -233,7 +234,8 @@ export class ReducerCheck {
   /** Call after the last line of a log without violations, whose replayed states may still show a conflict. */
   noteUnproven(): void {
     if (this.#unproven === null) return;
-    const [{ line, text }, { describeLine, note }] = [this.#unproven, this.#options];
+    const { line, text } = this.#unproven;
+    const { describeLine, note } = this.#options;
     note(
       `At ${describeLine(line)}, the replayed states break an invariant (${text}). ` +
         "That is not a violation, because a message differs from the reducer, so omitted inputs may explain it.",

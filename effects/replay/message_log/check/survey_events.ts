@@ -38,7 +38,8 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
   let voters: readonly NodeId[] | undefined;
   let gapBeforeDoubt: Gap | null | undefined;
   let followerGap: Gap | null = null;
-  let [unreadableLine, hasDisks] = [0, false];
+  let unreadableLine = 0;
+  let hasDisks = false;
   // In the other formats, a line may also hold a restart or a membership change, whose effect lasts.
   const hasRpcs = FORMATS[options.format].hasWholeCalls === true;
   const isRecorded = options.native?.isRecorded ?? false;

@@ -83,10 +83,12 @@ export class StatedVoters {
 
   /** `isOrdered` is false in a merged log, where the place of a statement says nothing. */
   constructor(events: Events, isOrdered: boolean) {
-    let [commit, lastIndex] = [0, 0];
+    let commit = 0;
+    let lastIndex = 0;
     const responders = new Set<NodeId>();
     for (const event of events) {
-      const [{ happened, line }, message] = [event, isOrdered ? peerMessageOf(event) : null];
+      const { happened, line } = event;
+      const message = isOrdered ? peerMessageOf(event) : null;
       if ("voters" in happened) this.#state(happened.voters, line, commit, isOrdered ? lastIndex + 1 : Infinity);
       if (message === null) continue;
       if (message.type === "RequestVote") this.#campaigns.add(message);
@@ -126,7 +128,8 @@ export class StatedVoters {
 
   /** Call after an event is checked. */
   take(event: LogEvent): void {
-    const [{ happened, line }, message] = [event, peerMessageOf(event)];
+    const { happened, line } = event;
+    const message = peerMessageOf(event);
     for (const one of this.#memberships.values()) {
       one.isStated ||= one.line === line;
       if (message?.type !== "Append" || message.commit < one.endIndex) continue;
@@ -173,7 +176,8 @@ export class AssumedVoters {
   constructor(events: Events, appointedTerm: number, endLine: number | null) {
     const seen = new Set<NodeId>();
     for (const event of events) {
-      const [{ happened, line }, message] = [event, peerMessageOf(event)];
+      const { happened, line } = event;
+      const message = peerMessageOf(event);
       if (line === endLine) break;
       if ("possibleChange" in happened) this.#addChange(happened.possibleChange, line);
       if (message === null) continue;
@@ -221,7 +225,8 @@ export class AssumedVoters {
 
   /** The smallest set of voters that fits the log. */
   fewestFor(claim: Claim): VoterSet {
-    const [{ kind, lastIndex, leader, term }, [first, last]] = [claim, this.#changes];
+    const { kind, lastIndex, leader, term } = claim;
+    const [first, last] = this.#changes;
     const hasJoined = (id: NodeId): boolean =>
       (this.#firstTerms.get(id) ?? 0) <= term || !(this.hasChanges || this.#newcomers.has(id));
     // A node that falls silent may be partitioned, so only an entry suggests a removal.
@@ -238,7 +243,8 @@ export class AssumedVoters {
 
 /** The nodes that send only a leader's messages, and never get a request. A test may have made them up. */
 export function outsidersIn(events: Events): ReadonlySet<NodeId> {
-  const [leaders, members] = [new Set<NodeId>(), new Set<NodeId>()];
+  const leaders = new Set<NodeId>();
+  const members = new Set<NodeId>();
   for (const event of events) {
     const message = peerMessageOf(event);
     if ("voters" in event.happened) { for (const id of event.happened.voters) members.add(id); }

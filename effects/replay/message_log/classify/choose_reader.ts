@@ -186,7 +186,8 @@ interface RecordedLines {
 const MAX_SOURCES_WITHOUT_HEADER = 2;
 
 function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
-  const [native, foreign] = [new LogReader(log.name, { skipsText: true }), new ForeignReader()];
+  const native = new LogReader(log.name, { skipsText: true });
+  const foreign = new ForeignReader();
   const seen = { header: false, ownInput: log.isRotated, needsHeader: log.isRotated, shorthand: false };
   let firstOutcome: string | undefined;
   const headerSources = new Set<string | null>();
@@ -351,7 +352,8 @@ class FactCollector implements Facts {
 
   /** Why a file without messages may still have some, as a sentence. */
   describeUnread(): string {
-    const [{ cutWidth }, unreadable] = [this.#foreign, this.seen.get("unreadable")];
+    const { cutWidth } = this.#foreign;
+    const unreadable = this.seen.get("unreadable");
     const recorded = this.seen.get("embeddedHeader") ?? this.seen.get("embeddedInput");
     if (recorded !== undefined) {
       return `Line ${recorded} has a line of recordLog inside other text. Write those lines to a file of their own.`;

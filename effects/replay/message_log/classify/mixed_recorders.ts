@@ -16,7 +16,8 @@ export class MixedRecorders {
     if (source === null) return;
     const header = endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (header >= 0) return void this.#nodes.set(source, new Set(nodesIn(text.slice(header))));
-    const [step, nodes] = [RECORDED_STEP.exec(text), this.#nodes.get(source)];
+    const step = RECORDED_STEP.exec(text);
+    const nodes = this.#nodes.get(source);
     if (step?.index !== 0 || nodes === undefined) return;
     if (step[0].endsWith('"state":{')) nodes.add(Number(step[1]));
     if (!nodes.has(Number(step[1]))) this.firstLine ??= line;

@@ -45,7 +45,8 @@ export interface Opening {
 const OPENING_STEPS = 200;
 
 /** Two fields of the header of `recordLog`, if it is spread over several lines. */
-const [NODES_FIELD, DISK_FIELD] = [/"nodes": ?\[/, /^\s*"disk": ?"logged"/];
+const NODES_FIELD = /"nodes": ?\[/;
+const DISK_FIELD = /^\s*"disk": ?"logged"/;
 
 export function* openingOf(log: SavedLog): Passes<Opening> {
   const reader = new OpeningReader();

@@ -20,7 +20,8 @@ export function namedNodesOf(event: LogEvent): readonly NodeId[] {
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */
 export function writersOf(events: Events): ReadonlySet<NodeId> {
-  const [writers, callers] = [new Set<NodeId>(), new Set<NodeId>()];
+  const writers = new Set<NodeId>();
+  const callers = new Set<NodeId>();
   for (const event of events) {
     if (writerOf(event) !== 0) writers.add(writerOf(event));
     if ("rpc" in event.happened) callers.add(event.happened.rpc.from);

@@ -75,8 +75,10 @@ export class LogFold {
       if (node === undefined) break; // unreachable: readers emit a node's state before its messages
       const [after, outbox] = this.#step(node, message);
       steps.push({ before: node, message, after, outbox, at, line });
-      for (const effect of this.#disk === "instant" ? outbox : []) {
-        if (effect.type === "Persist") inbox.push(...effect.then.filter(isSelfAddressed));
+      if (this.#disk === "instant") {
+        for (const effect of outbox) {
+          if (effect.type === "Persist") inbox.push(...effect.then.filter(isSelfAddressed));
+        }
       }
       node = after;
     }

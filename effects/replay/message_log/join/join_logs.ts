@@ -142,7 +142,8 @@ function findIntactRuns(
   given: readonly ProcessLog[],
   hooks: JoinHooks,
 ): { readonly runs: readonly Run[]; readonly excerpts: readonly Excerpt[]; readonly holes: readonly Hole[] } {
-  const [excerpts, holes]: [Excerpt[], Hole[]] = [[], []];
+  const excerpts: Excerpt[] = [];
+  const holes: Hole[] = [];
   for (let logs = given;;) {
     const { found, runs } = findRuns(logs, hooks);
     if (found.size === 0) return { runs, excerpts, holes };

@@ -121,7 +121,8 @@ export class LineRestorer {
 
   #decoded(line: SavedLine): SavedLine {
     const restored = this.hasUtf16 && isRecordedLine(line.text) ? withoutCodePage(line.text) : line.text;
-    const [prefix, text] = [withoutEscapes(line.prefix), withoutEscapes(restored)];
+    const prefix = withoutEscapes(line.prefix);
+    const text = withoutEscapes(restored);
     return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
   }
 
@@ -136,7 +137,8 @@ export class LineRestorer {
     const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-80));
     if (!isArray && !this.#isInArray) return this.#unwrap(line, 0);
     const next = /[\s,[]*(?=["{])/y;
-    let [end, numbered] = [0, 0];
+    let end = 0;
+    let numbered = 0;
     while (next.test(text)) {
       const start = next.lastIndex;
       const elementEnd = valueEnd(text, start);

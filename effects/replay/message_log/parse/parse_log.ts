@@ -58,7 +58,8 @@ export function* parseForeign(
   termOffset: number = 0,
 ): Passes<ParsedFile> {
   const reader = new ForeignReader(names, termOffset);
-  const [output, packer] = [new TestReader(reader, names), new EventPacker()];
+  const output = new TestReader(reader, names);
+  const packer = new EventPacker();
   const losses: Interruption[] = [];
   const sources = new SourceTracker();
   const lines = yield* log.read((saved) => {
@@ -124,9 +125,12 @@ export function* parseNative(
   const losses: Interruption[] = [];
   /** Half a line can end within a character, so a recorded log is decoded strictly only if another line may be invalid. */
   const suspects = new Set<number>();
-  let [count, skippedLines] = [0, 0];
+  let count = 0;
+  let skippedLines = 0;
   const addSource = (): Source => {
-    for (const one of sources.size === 1 ? sources.values() : []) one.positions = [...Array(count).keys()];
+    if (sources.size === 1) {
+      for (const one of sources.values()) one.positions = [...Array(count).keys()];
+    }
     return { reader: newReader(), positions: sources.size === 0 ? null : [] };
   };
   const lines = yield* log.read((saved) => {

@@ -148,7 +148,8 @@ export function confirmsWrite(message: Message): message is Message & { readonly
   return isSelfAddressed(message) && message.type !== "RequestPreVoteResponse";
 }
 
-const [hasher, payloadHasher] = [new Hasher(), new Hasher()];
+const hasher = new Hasher();
+const payloadHasher = new Hasher();
 
 /** A hash of the data in an append's entries, which the key of a message leaves out. 0 if there is none. */
 export function dataDigestOf(message: PeerMessage): number {

@@ -37,7 +37,9 @@ export function withCauses(findings: Findings, observed: readonly Transit[] = []
   for (const [group, violations] of groupBy(findings.violations, ({ group }) => group)) {
     const { driven, events, voters } = group;
     const window = driven === undefined ? WINDOW : DRIVEN_WINDOW;
-    let [history, start, end]: [History | null, number, number] = [null, 0, 0];
+    let history: History | null = null;
+    let start = 0;
+    let end = 0;
     for (const found of violations) {
       const position = positionOf(events, found.line);
       if (history === null || position < start || position >= end) {

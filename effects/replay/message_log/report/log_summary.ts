@@ -156,7 +156,8 @@ export class LogSummary {
     }
     if (after.commit === before.commit) return;
     const commit = this.#commits.get(after.id);
-    const [first, last] = [before.commit + 1, after.commit];
+    const first = before.commit + 1;
+    const last = after.commit;
     if (commit === undefined) this.#commits.set(after.id, { line, first, last, until: line });
     else Object.assign(commit, { last, until: line });
   }
@@ -202,7 +203,8 @@ function describeRejected({ reason, ticket }: Rejected, message: Message): strin
 }
 
 export function foldLine(steps: readonly LogStep[]): FoldedLine {
-  const [{ before, line, message }, { after }] = [steps[0], steps[steps.length - 1]];
+  const { before, line, message } = steps[0];
+  const { after } = steps[steps.length - 1];
   const sent = new Set<string>();
   for (const { outbox } of steps) {
     forEachSent(outbox, (one) => {

@@ -14,7 +14,8 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   const owners = logs.map(ownersOf);
   if (owners.some(({ length }) => length > 1)) return [];
   const present = new Set(owners.flat());
-  const [missing, senders] = [new Set<NodeId>(), new Set<NodeId | undefined>()];
+  const missing = new Set<NodeId>();
+  const senders = new Set<NodeId | undefined>();
   for (const events of logs) {
     for (const event of events) {
       const { happened } = event;

@@ -39,7 +39,8 @@ const MAX_PREDECESSORS = 8;
 export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
   const isUnclear = mayHideRuns(outlines);
   const parts = partsOf(outlines, isUnclear);
-  const [clusters, partSets] = [new DisjointSets(parts), new DisjointSets(parts)];
+  const clusters = new DisjointSets(parts);
+  const partSets = new DisjointSets(parts);
   const hasRivals = haveRivals(outlines, partSets);
   const entangled: Outline[] = [];
   const tie = ([a, b]: Tie): void => {
@@ -86,7 +87,8 @@ function uniteConsecutive(outlines: readonly Outline[], clusters: DisjointSets<O
     const grown = new Set<Cluster>();
     const compared = new Map<Cluster, Set<Cluster>>();
     for (const [a, b] of candidates) {
-      const [first, second] = [clusters.of(a), clusters.of(b)];
+      const first = clusters.of(a);
+      const second = clusters.of(b);
       const known = entryOf(compared, first, () => new Set<Cluster>());
       if (first === second || grown.has(first) || grown.has(second) || known.has(second)) continue;
       known.add(second);
@@ -110,8 +112,12 @@ function partsOf(outlines: readonly Outline[], isUnclear: boolean): readonly Clu
   if (!isNew && !isUnclear) return files;
   const parts = new DisjointSets([...groupBy(outlines, ({ log }) => log.recorder ?? log).values()]);
   const fileSets = new DisjointSets(files);
-  for (const run of isUnclear ? uninterruptedRuns(outlines) : []) {
-    for (const own of groupBy(run, (one) => fileSets.of(one)).values()) for (const one of own) parts.unite(own[0], one);
+  if (isUnclear) {
+    for (const run of uninterruptedRuns(outlines)) {
+      for (const own of groupBy(run, (one) => fileSets.of(one)).values()) {
+        for (const one of own) parts.unite(own[0], one);
+      }
+    }
   }
   for (const lives of chains.filter((one) => !isNumbered(one) || (!isUnclear && orderOfProcesses(one).isCertain))) {
     lives.forEach((life, i) => {
@@ -172,7 +178,8 @@ function tiesOf(
     .map(({ receiver, sender }): Tie => [receiver, sender]);
   // If two runs begin alike, both have sent the first messages. Several of those also count as the opposite direction.
   const sendersTo = (part: Cluster): ReadonlySet<Cluster> => {
-    const [once, confirmed] = [new Set<Cluster>(), new Set<Cluster>()];
+    const once = new Set<Cluster>();
+    const confirmed = new Set<Cluster>();
     for (const sample of new Set(part.flatMap(({ received }) => received))) {
       const possible = origins.get(sample) ?? new Set();
       for (const one of possible) (possible.size === 1 || once.has(one) ? confirmed : once).add(one);
@@ -241,7 +248,8 @@ function countRivals(a: Cluster, b: Cluster): number {
 
 /** Whether a life starts with a state that the previous one has shown. */
 function resumes(previous: Life, life: Life): boolean {
-  const [{ end }, { start }] = [previous, life];
+  const { end } = previous;
+  const { start } = life;
   if (!isJustStarted(start) && !life.outline.log.isResumed) return isSameState(end, start);
   const index = Math.min(end.log.lastIndex, start.log.lastIndex);
   return index === 0 ? start.term > 0 && start.term === end.term : haveSameEntry(previous, life, index) === true;
@@ -289,7 +297,8 @@ function areConsecutive(a: Cluster, b: Cluster): boolean {
 
 /** Whether two lives, of any nodes, have entries with the same index and term that differ. */
 function haveOtherData(previous: Life, next: Life): boolean {
-  const [a, b] = [previous.end.log, next.start.log];
+  const a = previous.end.log;
+  const b = next.start.log;
   const index = Math.min(a.lastIndex, b.lastIndex);
   return haveSameEntry(previous, next, index) === false && a.termAt(index) === b.termAt(index);
 }

@@ -18,7 +18,8 @@ export function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedF
   const writersByFile = new Map(files.map((file, i) => [file, [...writersOf(kept[i])]]));
   const writersIn = (file: ParsedFile): readonly NodeId[] => writersByFile.get(file) ?? [];
   const areDisjoint = (some: readonly ParsedFile[]): boolean => {
-    const [writers, appliers] = [some.flatMap(writersIn), some.flatMap(({ events }) => [...appliersIn(events)])];
+    const writers = some.flatMap(writersIn);
+    const appliers = some.flatMap(({ events }) => [...appliersIn(events)]);
     return some.length > 0 && new Set(writers).size === writers.length && new Set(appliers).size === appliers.length &&
       (some.every(isExcerpt) ||
         some.every((file) => !isNative(file) && file.output.tests.every((test) => test.isMarked)));

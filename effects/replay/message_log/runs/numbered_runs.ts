@@ -80,7 +80,8 @@ export function consecutiveRuns(file: readonly Outline[]): readonly (readonly Ou
 /** Both are in the order of their starts. */
 function areSeparate(earlier: readonly Outline[], later: readonly Outline[]): boolean {
   if (!earlier.every((one) => precedes(one, later[0]))) return false;
-  const [before, after] = [firstStatesIn(earlier), firstStatesIn(later)];
+  const before = firstStatesIn(earlier);
+  const after = firstStatesIn(later);
   // A single node that begins anew may just as well have lost its disk.
   return before.size + after.size > 2 && [...after.values()].every(isEmpty) &&
     [...after.keys()].some((id) => before.has(id)) &&

@@ -44,7 +44,8 @@ export function orderOfProcesses(lives: readonly Life[]): ProcessOrder {
 
 function processesOf(lives: readonly Life[]): readonly Process[] {
   return [...groupBy(lives, ({ outline: { log } }) => log.recorder ?? log).values()].map((own) => {
-    const [first, last] = [own[0].outline.log, own[own.length - 1].outline.log];
+    const first = own[0].outline.log;
+    const last = own[own.length - 1].outline.log;
     return {
       lives: own,
       place: first.recorder?.place ?? null,
@@ -83,13 +84,15 @@ export function inOrderOfStarts(outlines: readonly Outline[]): readonly Outline[
 
 /** Whether the dates or the places show that one process has ended before the other began. */
 export function precedes(first: Outline, second: Outline): boolean {
-  const [a, b] = [processOf(first), processOf(second)];
+  const a = processOf(first);
+  const b = processOf(second);
   return (a.start >= MIN_UNIX_MS && isEarlier(a, b)) || isPlacedBefore(a, b);
 }
 
 /** Whether the dates, or else the places, show that both processes have run at the same time. */
 export function haveRunTogether(first: Outline, second: Outline): boolean {
-  const [a, b] = [processOf(first), processOf(second)];
+  const a = processOf(first);
+  const b = processOf(second);
   const beginsBeforeEnd = ({ place: one }: Process, { place: other }: Process): boolean =>
     one !== null && other !== null && one.files.precedes(one.first, other.last);
   // Simulated clocks may begin at the same date in each test.
@@ -121,7 +124,9 @@ function isSame(a: readonly Process[] | null, b: readonly Process[] | null): boo
 
 /** Whether a process starts with a term or an entry that none before it has had. */
 function hasGain(processes: readonly Process[]): boolean {
-  let [term, index, commit] = [0, 0, 0];
+  let term = 0;
+  let index = 0;
+  let commit = 0;
   for (const { lives, lives: [{ start }] } of processes) {
     if (start.term > term || start.log.lastIndex > index || start.commit > commit) return true;
     for (const state of lives.flatMap(({ end, start }) => [start, end])) {

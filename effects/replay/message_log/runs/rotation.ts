@@ -61,8 +61,10 @@ export function* findLogs(
     const generations = rotation.filter(({ file }) => rests.get(file) !== null);
     if (generations.length === 0) continue;
     const candidates: Candidate[] = [];
-    for (const one of generations.length > 1 ? generations : []) {
-      candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
+    if (generations.length > 1) {
+      for (const one of generations) {
+        candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
+      }
     }
     const omitted = yield* findUnrelated(inOrder(candidates), logOf);
     unrelated.push(...omitted);
@@ -227,8 +229,10 @@ interface Content {
 
 function* contentOf(log: SavedLog, names: NodeNames): Passes<Content> {
   const reader = new ForeignReader(names);
-  const [output, packer] = [new TestReader(reader, names), new EventPacker()];
-  let [hasTitle, hasVoters] = [false, false];
+  const output = new TestReader(reader, names);
+  const packer = new EventPacker();
+  let hasTitle = false;
+  let hasVoters = false;
   yield* log.read((line) => {
     const events = output.take(line.text, line);
     for (const event of events) packer.push(event);

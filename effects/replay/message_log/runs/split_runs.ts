@@ -159,10 +159,12 @@ class RunFacts {
       this.ledTerms.add(term);
     }
     if ("commit" in message) this.commit = Math.max(this.commit, message.commit);
-    for (const entry of type === "Append" ? message.entries : []) {
-      this.#lastSent = Math.max(this.#lastSent, entry.index);
-      if (this.commit <= 1 || this.#digests.size < MAX_REMEMBERED) {
-        this.#digests.set(`${entry.index}/${entry.term}`, digestOf(entry.data));
+    if (type === "Append") {
+      for (const entry of message.entries) {
+        this.#lastSent = Math.max(this.#lastSent, entry.index);
+        if (this.commit <= 1 || this.#digests.size < MAX_REMEMBERED) {
+          this.#digests.set(`${entry.index}/${entry.term}`, digestOf(entry.data));
+        }
       }
     }
   }

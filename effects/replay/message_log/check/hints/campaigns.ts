@@ -36,7 +36,8 @@ export interface Campaign {
 
 export function campaignOf(event: LogEvent): Campaign | null {
   const { happened, node } = event;
-  const [message, isDelivered] = [messageOf(event), "message" in happened];
+  const message = messageOf(event);
+  const isDelivered = "message" in happened;
   if (message?.type === "RequestVote" || message?.type === "RequestPreVote") {
     const { from: candidate, last, to, type } = message;
     const term = type === "RequestVote" ? message.term : 0;

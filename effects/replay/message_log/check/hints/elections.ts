@@ -125,7 +125,9 @@ class Elections {
 
   take(event: LogEvent): void {
     const { happened, line, node } = event;
-    const [reign, campaign, vote] = [leaderOf(event), campaignOf(event), voteOf(event)];
+    const reign = leaderOf(event);
+    const campaign = campaignOf(event);
+    const vote = voteOf(event);
     const { isStart, role, term = 0, voters = [] } = "status" in happened ? happened.status : {};
     // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
     if (this.#isLeading && node === this.#leader && "status" in happened && role !== "leader") {
@@ -164,7 +166,8 @@ class Elections {
       if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
       [this.#isLeading, this.#leaderTerm, this.outage] = [true, term, newOutage()];
     }
-    const [{ candidacies }, message] = [this.outage, messageOf(event)];
+    const { candidacies } = this.outage;
+    const message = messageOf(event);
     if (message === null) {
       candidacies.delete(event.node);
       this.outage.stepDown = null;
@@ -191,7 +194,8 @@ class Elections {
   }
 
   #noteLateness(vote: Vote, event: LogEvent): void {
-    const [candidacy, message] = [this.outage.candidacies.get(vote.candidate), messageOf(event)];
+    const candidacy = this.outage.candidacies.get(vote.candidate);
+    const message = messageOf(event);
     if (candidacy === undefined || message === null || !("term" in message)) return;
     // In a recorded log, a node's vote for itself shows when each campaign begins.
     if (vote.voter === vote.candidate) return void (candidacy.askedTerm = message.term);

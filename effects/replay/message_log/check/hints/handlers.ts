@@ -86,7 +86,8 @@ class Run {
 
   constructor(readonly group: NumberedGroup) {
     for (const event of group.events) {
-      const [message, { happened }] = [messageOf(event), event];
+      const message = messageOf(event);
+      const { happened } = event;
       if (message === null) continue;
       if (message.type === "RequestVote") {
         entryOf(this.candidates, message.term, () => new Set()).add(message.from);
@@ -94,8 +95,10 @@ class Run {
       }
       if (message.type === "InstallSnapshot" && "message" in happened) pushTo(this.snapshots, message.to, event.line);
       if (isFromLeader(message)) this.leaders.set(message.term, message.from);
-      for (const { index, term } of message.type === "Append" ? message.entries : []) {
-        if (term === message.term) entryOf(this.written, message.from, () => [])[index] ??= term;
+      if (message.type === "Append") {
+        for (const { index, term } of message.entries) {
+          if (term === message.term) entryOf(this.written, message.from, () => [])[index] ??= term;
+        }
       }
       const reply = "message" in happened ? happened.reply : undefined;
       if (message.type === "RequestVoteResponse" ? message.granted : isFromLeader(message)) {
@@ -146,14 +149,19 @@ function checkAppends(
   rejections: Rejection[],
 ): void {
   /** In the current term: the highest acknowledged index, and the latest accepted append that ends before it. */
-  let [term, acked, ackLine, shorterLine, commit] = [0, 0, 0, 0, 0];
+  let term = 0;
+  let acked = 0;
+  let ackLine = 0;
+  let shorterLine = 0;
+  let commit = 0;
   /** The terms of the entries that the node has accepted, and the latest append that covered one of them again. */
   const held: number[] = [];
   /** By index, the line on which the node first accepted the entry that it holds there. */
   const firstAckLines: number[] = [];
   let overlap: { readonly line: number; readonly index: number; readonly isConflict: boolean } | null = null;
   const snapshots = run.snapshots.get(calls.get(0).request.to) ?? [];
-  let [snapshotCount, snapshotLine] = [0, 0];
+  let snapshotCount = 0;
+  let snapshotLine = 0;
   for (const { line, reply, request } of calls) {
     // A snapshot may replace the whole log, so the appends before it explain no later rejection.
     while (snapshots[snapshotCount] < line) {
@@ -161,7 +169,8 @@ function checkAppends(
     }
     if (request.type === "InstallSnapshot") commit = Math.max(commit, request.snapshot.index);
     if (request.type !== "Append") continue;
-    const [{ prev }, end] = [request, request.prev.index + request.entries.length];
+    const { prev } = request;
+    const end = request.prev.index + request.entries.length;
     if (request.term < term || reply.term > request.term) continue;
     const isFirst = request.term > term;
     if (isFirst) [term, acked, ackLine, shorterLine] = [request.term, 0, 0, 0];
@@ -289,7 +298,8 @@ function checkPositions({ firstCampaign: first, group, leaders, supported }: Run
   // All nodes may start with the entries of the first candidate.
   const isInitial = ({ index, term }: EntryId): boolean => term === first?.last.term && index <= first.last.index;
   for (const event of group.events) {
-    const [{ line }, message] = [event, messageOf(event)];
+    const { line } = event;
+    const message = messageOf(event);
     if (message === null) continue;
     const { from, term, to } = message;
     if (message.type === "InstallSnapshot") received.add(to, message.snapshot);
@@ -309,7 +319,8 @@ function checkPositions({ firstCampaign: first, group, leaders, supported }: Run
 
   const firstTerm = first?.term ?? Infinity;
   for (const event of group.events) {
-    const [{ line }, message] = [event, messageOf(event)];
+    const { line } = event;
+    const message = messageOf(event);
     if (message === null) continue;
     const { from, term } = message;
     if (message.type === "RequestVote" && (group.gap === null || (message.last.term >= term && term > firstTerm))) {

@@ -96,7 +96,8 @@ function addToReign(
   campaigns: ReadonlyMap<NodeId, number>,
 ): void {
   // A heartbeat may arrive while the vote request is in flight, so the time of sending counts where it is known.
-  const [{ at, line }, message] = [event, lossless && campaignOf(event) ? messageOf(event) : peerMessageOf(event)];
+  const { at, line } = event;
+  const message = lossless && campaignOf(event) ? messageOf(event) : peerMessageOf(event);
   if (message === null) return;
   const { from, term, to } = message;
   const since = (earlier: number | null): number => (at ?? NaN) - (earlier ?? NaN);
@@ -130,7 +131,8 @@ function addToReign(
     const isTimed = isRecent && at !== null && contact.at !== null && contact.maxGapMs >= MIN_HEARTBEAT_MS &&
       contact.maxGapMs < 1_000;
     if (isTimed) reign.silenceRatio = silenceMs / contact.maxGapMs;
-    const [idleMs, wasCandidate] = [since(reign.activeAt), campaigns.get(from) === reign.term];
+    const idleMs = since(reign.activeAt);
+    const wasCandidate = campaigns.get(from) === reign.term;
     reign.challenge = { node: from, line, heard: isRecent ? contact : null, silenceMs, idleMs, wasCandidate };
   }
   reign.wasReachable ||= to === reign.leader && from !== to && term === reign.term + 1;
@@ -220,8 +222,10 @@ function staleLeaderFinder(group: LogGroup): Finder {
   const take = (event: LogEvent): void => {
     const message = peerMessageOf(event);
     if (message === null) return;
-    const [{ from, term, to, type }, { line }] = [message, event];
-    const [sender, receiver] = [leaders.get(from), leaders.get(to)];
+    const { from, term, to, type } = message;
+    const { line } = event;
+    const sender = leaders.get(from);
+    const receiver = leaders.get(to);
     // With CheckQuorum a leader ignores vote requests for a while, and pre-votes carry a future term.
     if (receiver !== undefined && term > receiver.term && !type.includes(group.lossless ? "PreVote" : "Vote")) {
       receiver.told ??= [line, `it receives a message of term ${term}`];
@@ -261,7 +265,8 @@ function frequentElectionFinder(group: LogGroup, starts: readonly Reign[]): Find
     if ("remark" in happened && happened.remark.type === "slow") slow = line;
     // Restarts and transfers explain the elections that follow them.
     if (("status" in happened && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") changes = [];
-    const [reign, first] = [reigns.get(line), changes.at(0)?.at ?? null];
+    const reign = reigns.get(line);
+    const first = changes.at(0)?.at ?? null;
     if (reign === undefined) return;
     if (at !== null && first !== null && at - first > changes.length * MAX_MEAN_TERM_MS) changes = [];
     if (changes.push(reign) > longest.length) longest = changes;

@@ -127,7 +127,9 @@ class Leader {
     this.id = id;
     this.term = term;
     this.#firstLine = line;
-    for (const node of group.lossless ? group.nodes : []) if (node !== id) this.#follower(node);
+    if (group.lossless) {
+      for (const node of group.nodes) if (node !== id) this.#follower(node);
+    }
   }
 
   /** Merging can put rejections before the leader's first append. */

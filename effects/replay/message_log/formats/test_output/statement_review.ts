@@ -168,7 +168,8 @@ export class StatementReview {
 
 /** The nodes that messages or lists of voters name, or else those that apply commands. */
 function nodeNamesIn(events: Events, nameOf: NodeNames["nameOf"]): ReadonlySet<string> {
-  const [named, appliers] = [new Set<string>(), new Set<string>()];
+  const named = new Set<string>();
+  const appliers = new Set<string>();
   for (const event of events) {
     for (const id of namedNodesOf(event)) named.add(nameOf(id));
     if ("applied" in event.happened) appliers.add(nameOf(event.happened.applied.node));

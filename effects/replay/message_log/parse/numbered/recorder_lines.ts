@@ -98,7 +98,11 @@ export class RecorderLines {
     const rows = new Uint32Array(numbers.length + this.#statementCount);
     const starts: { header: Stretch["header"]; firstRows: Map<NodeId, number>; start: number }[] = [];
     const gaps: Gap[] = [];
-    let [count, messages, lastNumber, lastLine, lastChecksum] = [0, 0, 0, 0, 0];
+    let count = 0;
+    let messages = 0;
+    let lastNumber = 0;
+    let lastLine = 0;
+    let lastChecksum = 0;
     for (let position = 0; position < numbers.length; position++) {
       const i = sorted === null ? position : sorted[position];
       const number = numbers.get(i);
