@@ -19,6 +19,7 @@
  *
  * @module
  */
+// README.md in this directory follows one log through the code.
 export { Effect } from "./formats/native/effect.ts";
 export { Message } from "./formats/native/message.ts";
 export { Node } from "./formats/native/node.ts";

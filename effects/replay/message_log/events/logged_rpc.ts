@@ -1,4 +1,4 @@
-// An RPC as one line shows it. What it means depends on the other lines, and is decided in `foreign/resolve_rpcs.ts`.
+// An RPC as one line shows it. What it means depends on the other lines, and is decided in `resolve_rpcs.ts`.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, RequestPreVote, RequestVote } from "../../../../core/message.ts";
