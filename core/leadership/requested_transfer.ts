@@ -4,6 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { heardVoters, outranks, promptMs } from "./contact.ts";
+import type { Timing } from "./links.ts";
 import type { MoveReason } from "./reasons.ts";
 import { possibleSuccessors, restrictTo } from "./resignation.ts";
 import type { LeadershipView, Leading, OtherVoter, Poll } from "./view.ts";
@@ -32,6 +33,14 @@ export function needsPoll(
 ): boolean {
   const targets = targetsOf(request, leading);
   return POLLED_REASONS.includes(reason) && targets.length > 0 && !targets.some(({ id }) => id === current);
+}
+
+/**
+ * How long a follower waits for a transfer. It cannot know how long the leader's poll takes, so it extends a timeout that
+ * is shorter than the default by what a poll may take on slow links.
+ */
+export function forwardedTimeoutMs(timeoutMs: number, defaultMs: number, timing: Timing): number {
+  return Math.max(timeoutMs, Math.min(timeoutMs + 2 * promptMs(timing), defaultMs));
 }
 
 function targetsOf({ removed, to }: RequestedTransfer, leading: Leading): readonly OtherVoter[] {

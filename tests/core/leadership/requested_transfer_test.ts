@@ -1,10 +1,10 @@
 // Whom a leader chooses, with and without a poll. The leader is node 2, so node 3 is next in turn.
 import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../../core/configuration.ts";
-import { decideTransfer } from "../../../core/leadership/requested_transfer.ts";
+import { decideTransfer, forwardedTimeoutMs } from "../../../core/leadership/requested_transfer.ts";
 import { resign } from "../../../core/leadership/resignation.ts";
 import type { LeadershipView, OtherVoter } from "../../../core/leadership/view.ts";
-import { type Scene, table, viewOf, voter } from "./views.ts";
+import { type Scene, table, TIMING, viewOf, voter } from "./views.ts";
 
 interface Case {
   readonly [id: number]: Partial<OtherVoter>;
@@ -44,6 +44,12 @@ table("a requested transfer starts among the voters that answer", afterPoll, [
   ["a stalled one", { to: 3, answered: [3], isStalled: true }, "wait"],
   ["a silent one", { to: 3, answered: [1, 4], elapsedMs: 999 }, "wait"],
   ["for an election timeout", { to: 3, elapsedMs: 1_000 }, "GiveUp"],
+]);
+
+table("a follower allows for the poll only in a short timeout", (ms: number) => forwardedTimeoutMs(ms, 5_000, TIMING), [
+  ["a short one", 100, 460],
+  ["at most the default", 4_900, 5_000],
+  ["a long one", 20_000, 20_000],
 ]);
 
 function withoutPoll(given: Case): unknown {

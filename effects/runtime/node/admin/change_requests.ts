@@ -104,9 +104,9 @@ export class ChangeRequests {
         if (E.isLeft(avoid)) return call.fail(avoid.left);
         if (O.isSome(avoid.right)) {
           const request = { to: O.none, reason: "Removal", removed: avoid.right.value };
-          const successor = await requestTransfer(this.#parts, request, call.remaining);
+          const successor = await requestTransfer(this.#parts, request, isRetry ? call.remaining : options);
           if (E.isRight(successor)) leader = successor.right;
-          // The change has its whole timeout after the transfer, so that it succeeds even if the transfer times out.
+          // The transfer and the change each have the whole timeout, so the change succeeds even if the transfer times out.
           if (!isRetry) call = new LeaderCall(this.#parts, options);
         } else leader = O.toUndefined(engine.node.lead) ?? leader;
       }

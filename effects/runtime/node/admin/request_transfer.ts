@@ -21,7 +21,7 @@ export async function requestTransfer(
   const { clock, identity, leadership, settings: { electionMs, tickMs } } = parts;
   const first = await findLeader(parts, options);
   if (E.isLeft(first)) return first;
-  const call = new LeaderCall(parts, options);
+  const call = new LeaderCall(parts, first.right === identity.id ? options : leadership.optionsForForwarding(options));
   // A transfer ends after an election timeout. A retry that arrived later would start another, and pause writes again.
   const lastRetryAt = clock.now() + electionMs - 3 * tickMs;
   for (let leader = first.right;;) {

@@ -14,12 +14,18 @@ import {
   whyIgnored,
 } from "../../../../core/leadership/decide.ts";
 import { stallLimitMs } from "../../../../core/leadership/fitness.ts";
-import { decideTransfer, needsPoll } from "../../../../core/leadership/requested_transfer.ts";
+import {
+  decideTransfer,
+  forwardedTimeoutMs,
+  needsPoll,
+  type TransferVerdict,
+} from "../../../../core/leadership/requested_transfer.ts";
 import { resign, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
 import type {
   LeadershipAction,
   LeadershipEvent,
   LeadershipView,
+  Poll,
   SpeedTest,
   WorkReport,
 } from "../../../../core/leadership/view.ts";
@@ -32,6 +38,7 @@ import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
 import { type PeerClient, reasonFor, type TransferRequest } from "../peers/peer_rpc.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { deadlineOf } from "../state/engine.ts";
 import type { Connections } from "./connections.ts";
 import { hasAppliedEarlierTerms } from "./leader_work.ts";
 import { connectedMembers, hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";
@@ -109,7 +116,9 @@ export class Leadership {
     { reason = "Requested", removed = [], to }: Omit<TransferRequest, "type">,
     options: RequestOptions,
   ): Promise<Either<ProposeError, NodeId>> {
-    const [{ engine: { node }, transfers }, view, request] = [this.#parts, this.#view(), { removed, to }];
+    const { clock, engine: { node }, settings, transfers } = this.#parts;
+    const view = this.#view();
+    const request = { removed, to };
     if (node.role !== "leader" || O.isNone(view.leading)) return transfers.transfer(to, reason, options);
     const current = O.toUndefined(node.own.transfer)?.transferee;
     if (!needsPoll(request, reason, view.leading.value, current)) {
@@ -117,12 +126,18 @@ export class Leadership {
     }
     const voters = view.leading.value.voters.map(({ id }) => id);
     const targets = (): readonly NodeId[] => O.isSome(to) ? [to.value] : voters;
-    return transfers.transferAfter(
-      request,
-      reason,
-      options,
-      (options) => poll(this.#parts, targets, options, (polled) => decideTransfer(request, polled, this.#view())),
-    );
+    // The poll may outlast the caller's timeout, but must try to end within it.
+    const timeoutMs = deadlineOf(clock, options, settings.requestTimeoutMs) - clock.now();
+    const decide = (polled: Poll): Option<TransferVerdict> =>
+      decideTransfer(request, { ...polled, timeoutMs }, this.#view());
+    return transfers.transferAfter(request, reason, options, (options) => poll(this.#parts, targets, options, decide));
+  }
+
+  /** The options with which this node waits for a transfer that it forwards to the leader. */
+  optionsForForwarding(options: RequestOptions): RequestOptions {
+    const { clock, probes: { timing }, settings: { requestTimeoutMs } } = this.#parts;
+    const timeoutMs = deadlineOf(clock, options, requestTimeoutMs) - clock.now();
+    return { signal: options.signal, timeoutMs: forwardedTimeoutMs(timeoutMs, requestTimeoutMs, timing) };
   }
 
   /** Transfers leadership before a shutdown, to another voter if the first one ends. */

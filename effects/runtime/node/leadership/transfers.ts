@@ -8,7 +8,6 @@ import type { RequestedTransfer, TransferVerdict } from "../../../../core/leader
 import type { Ticket } from "../../../../core/message.ts";
 import type { Rejected } from "../../../../core/outbox.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
-import { withAnySignal } from "../../abortable.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import { type Requests, Waiter } from "../requests/requests.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
@@ -24,6 +23,8 @@ interface Transfer {
   readonly to: Option<NodeId>;
   readonly reason: string;
   readonly waiter: Waiter<NodeId>;
+  /** How long the poll before it has taken. That time does not count against the caller's timeout. */
+  pollMs: number;
 }
 
 /** A request whose targets have not answered yet. The reducer does not know of it. */
@@ -54,34 +55,42 @@ export class Transfers {
   ): Promise<Either<ProposeError, NodeId>> {
     const { engine, requests, signal } = this.#parts;
     if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
-    const [ticket, waiter] = this.#add(to, reason, options);
+    const [ticket, { waiter }] = this.#add(to, reason, options);
     if (O.isNone(to) || engine.node.configuration.voters.includes(to.value)) this.#replacePolling();
     this.#start(ticket, to, among);
     return waiter.answered;
   }
 
-  /** Starts a transfer once `poll` allows it. Until then, other requests repeat or replace it as they would in the reducer. */
+  /**
+   * Starts a transfer once `poll` allows it. Until then, other requests repeat or replace it as they would in the reducer.
+   * As with a started transfer, an abort or a short timeout ends only the caller's wait.
+   */
   async transferAfter(
     request: RequestedTransfer,
     reason: string,
     options: RequestOptions,
     poll: (options: RequestOptions) => Promise<Option<TransferVerdict>>,
   ): Promise<Either<ProposeError, NodeId>> {
-    const { requests, signal } = this.#parts;
+    const { clock, requests, settings, signal } = this.#parts;
     if (signal.aborted) return E.left(requests.rejected("Aborted"));
     if (this.#polling?.waiter.waits && isSame(this.#polling.request, request)) {
       return E.left(requests.rejected("AlreadyTransferring"));
     }
-    const [ticket, waiter] = this.#add(request.to, reason, options);
+    const [ticket, transfer] = this.#add(request.to, reason, options);
+    const { waiter } = transfer;
     this.#replacePolling();
     const { ended } = this.#polling = { request, waiter, ended: new AbortController() };
-    const { timeoutMs } = options;
-    const verdict = await withAnySignal([ended.signal, options.signal], (signal) => poll({ signal, timeoutMs }));
-    if (ended.signal.aborted || signal.aborted) return await waiter.answered;
-    this.#polling = undefined;
-    if (O.isNone(verdict)) waiter.reject({ type: "Timeout" });
-    else if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
-    else this.#start(ticket, request.to, verdict.value.among);
+    const startedAt = clock.now();
+    const timeoutMs = Math.max(waiter.deadline - startedAt, settings.requestTimeoutMs);
+    const polled = poll({ signal: ended.signal, timeoutMs }).then((verdict) => {
+      if (ended.signal.aborted || signal.aborted) return;
+      this.#polling = undefined;
+      transfer.pollMs = clock.now() - startedAt;
+      if (O.isNone(verdict)) waiter.reject({ type: "Timeout" });
+      else if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
+      else this.#start(ticket, request.to, verdict.value.among);
+    });
+    await Promise.race([polled, waiter.answered]);
     return await waiter.answered;
   }
 
@@ -91,15 +100,16 @@ export class Transfers {
     this.#polling = undefined;
   }
 
-  #add(to: Option<NodeId>, reason: string, options: RequestOptions): readonly [Ticket, Waiter<NodeId>] {
+  #add(to: Option<NodeId>, reason: string, options: RequestOptions): readonly [Ticket, Transfer] {
     const { clock, engine, settings } = this.#parts;
     const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
       options,
       () => ({ type: "Timeout" }),
     );
     const ticket = engine.ticket();
-    this.#transfers.set(ticket, { to, reason, waiter });
-    return [ticket, waiter];
+    const transfer = { to, reason, waiter, pollMs: 0 };
+    this.#transfers.set(ticket, transfer);
+    return [ticket, transfer];
   }
 
   #start(ticket: Ticket, to: Option<NodeId>, among: Option<readonly NodeId[]>): void {
@@ -149,9 +159,9 @@ export class Transfers {
 
   /** Times out overdue transfers. */
   expire(now: number): void {
-    for (const [ticket, { waiter }] of this.#transfers) {
-      if (waiter.deadline <= now) waiter.reject({ type: "Timeout" });
-      if (!waiter.waits) this.#transfers.delete(ticket);
+    for (const [ticket, { pollMs, waiter }] of this.#transfers) {
+      if (waiter.deadline + pollMs <= now) waiter.reject({ type: "Timeout" });
+      if (!waiter.waits && waiter !== this.#polling?.waiter) this.#transfers.delete(ticket);
     }
   }
 

@@ -42,22 +42,43 @@ for (const asked of [1, 2]) {
   });
 }
 
-clusterTest("a transfer that has timed out, or was aborted or replaced, never starts", LONG, async (cluster) => {
-  const leader = cluster.node(1);
-  for (const end of ["timeout", "abort", "replacement"]) {
-    cluster.isolate(3);
-    const controller = new AbortController();
-    const outcome = leader.transferLeadership(3, { signal: controller.signal });
-    assertObjectMatch(left(await cluster.waitFor(leader.transferLeadership(3))), { reason: "AlreadyTransferring" });
-    if (end === "abort") controller.abort();
-    if (end === "replacement") void leader.transferLeadership(1);
-    const error = left(await cluster.waitFor(outcome));
-    assertObjectMatch(error, end === "replacement" ? { reason: "TransferReplaced" } : { type: "Timeout" });
-    cluster.network.healAll();
-    await cluster.clock.advance(3_000);
-    assertEquals(leader.status().role, "leader", end);
-  }
-});
+clusterTest(
+  "a transfer to a silent voter never starts once it has timed out or was replaced",
+  LONG,
+  async (cluster) => {
+    const leader = cluster.node(1);
+    for (const end of ["timeout", "replacement"]) {
+      cluster.isolate(3);
+      const outcome = leader.transferLeadership(3);
+      assertObjectMatch(left(await cluster.waitFor(leader.transferLeadership(3))), { reason: "AlreadyTransferring" });
+      if (end === "replacement") void leader.transferLeadership(1);
+      const error = left(await cluster.waitFor(outcome));
+      assertObjectMatch(error, end === "replacement" ? { reason: "TransferReplaced" } : { type: "Timeout" });
+      cluster.network.healAll();
+      await cluster.clock.advance(3_000);
+      assertEquals(leader.status().role, "leader", end);
+    }
+  },
+);
+
+for (
+  const [what, options] of [["an abort", { signal: AbortSignal.abort() }], ["a timeout", { timeoutMs: 10 }]] as const
+) {
+  clusterTest(`${what} ends only the wait for a transfer`, {}, async (cluster) => {
+    cluster.network.set({ minDelayMs: 90, maxDelayMs: 90 });
+    assertEquals(left(await cluster.waitFor(cluster.node(1).transferLeadership(3, options))).type, "Timeout");
+    await cluster.clock.advance(2_000);
+    assertEquals(cluster.node(3).status().role, "leader");
+  });
+}
+
+// Each timeout is enough for the transfer, as it was in 0.11.0, but not for a poll as well.
+for (const [asked, timeoutMs] of [[1, 500], [2, 700]]) {
+  clusterTest(`node ${asked} transfers within ${timeoutMs} ms on slow links`, {}, async (cluster) => {
+    cluster.network.set({ minDelayMs: 100, maxDelayMs: 100 });
+    assertEquals(right(await cluster.waitFor(cluster.node(asked).transferLeadership(3, { timeoutMs }))), 3);
+  });
+}
 
 clusterTest(
   "a higher priority attracts leadership only while its voter is heard",
