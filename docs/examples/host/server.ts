@@ -6,8 +6,10 @@ import type { HostFailure } from "@raftfold/raftfold/host";
 import type { KeyValueHost } from "./machine.ts";
 import { acceptPeer, portOf } from "./peers.ts";
 
-/** A longer body is proposed in parts, because a host limits the number of waiting requests. */
+/** A host limits the number of waiting requests, so a long body is proposed in parts, and each part waits for room. */
 const MAX_COMMANDS_AT_ONCE = 10_000;
+const MAX_WAITING_COMMANDS = 80_000;
+const waiting = { commands: 0, parts: new Set<Promise<unknown>>() };
 
 /** The replies to failures without effect. The others are replied with their type. */
 const REPLIES: Partial<Record<HostFailure["type"], string>> = {
@@ -60,13 +62,27 @@ async function write(host: KeyValueHost, body: string): Promise<Response> {
   if (!isValid) return reply(400, "Expected KEY=VALUE");
   for (let first = 0; first < commands.length; first += MAX_COMMANDS_AT_ONCE) {
     const part = commands.slice(first, first + MAX_COMMANDS_AT_ONCE);
-    const outcomes = await Promise.all(part.map((command) => host.propose(command)));
+    const outcomes = await proposeAll(host, part);
     const failed = outcomes.find(E.isLeft);
     if (failed === undefined) continue;
     const mayTakeEffect = first > 0 || outcomes.some((outcome) => E.isRight(outcome) || outcome.left.mayTakeEffect);
     return refuse({ ...failed.left, mayTakeEffect });
   }
   return reply(200, "OK");
+}
+
+async function proposeAll(
+  host: KeyValueHost,
+  commands: readonly string[],
+): Promise<readonly E.Either<HostFailure, unknown>[]> {
+  while (waiting.commands + commands.length > MAX_WAITING_COMMANDS) await Promise.race(waiting.parts);
+  waiting.commands += commands.length;
+  const outcomes = Promise.all(commands.map((command) => host.propose(command))).finally(() => {
+    waiting.commands -= commands.length;
+    waiting.parts.delete(outcomes);
+  });
+  waiting.parts.add(outcomes);
+  return await outcomes;
 }
 
 async function changeMember(host: KeyValueHost, type: "addVoters" | "remove", id: string): Promise<Response> {
