@@ -110,19 +110,26 @@ export function neededFreeBytes(
 }
 
 /** What a leader knows of a member. */
-export interface MemberProgress extends Pick<MemberReport, "applied" | "isEligible" | "space"> {
+export interface MemberProgress extends Pick<MemberReport, "applied" | "space"> {
   readonly match: number;
+  /** Whether it has not taken the last snapshot that the leader offered. */
+  readonly hasDeclined: boolean;
+  /** Whether it reports that it has no usable state, and no room to load one. */
+  readonly waitsForRoom: boolean;
 }
 
 /**
- * Whether a member needs a snapshot, because the leader's log is `compacted` up to that index, and has no room for a copy
- * of the state. Such a member answers its leader, but takes no entries.
+ * Whether a member needs a snapshot, because the leader's log is `compacted` up to that index, and has no room for it.
+ * Such a member answers its leader, but takes no entries. One that is receiving or loading a snapshot is not stranded.
  */
 export function isStranded(member: MemberProgress, compacted: number, stateBytes: number): boolean {
-  const { applied, isEligible, match, space } = member;
+  const { applied, hasDeclined, match, space, waitsForRoom } = member;
+  if (applied >= compacted) return false;
   // A member whose load has failed has acknowledged the snapshot, so only its report reveals it.
-  const needsSnapshot = applied < compacted && (match < compacted || !isEligible);
-  return needsSnapshot && space !== undefined && missingRoom(withReserve(space, stateBytes), stateBytes, 0, true) > 0;
+  if (waitsForRoom) return true;
+  // A transfer also fails if its connection breaks.
+  const isTight = space !== undefined && missingRoom(withReserve(space, stateBytes), stateBytes, 0, true) > 0;
+  return match < compacted && hasDeclined && isTight;
 }
 
 /** A peer's snapshot that does not fit beside this node's state. */

@@ -37,7 +37,14 @@ import { asksForConfirmation, type Confirmation } from "./forming/confirmation.t
 import type { Membership } from "./forming/membership.ts";
 import type { PeerNetwork } from "./peers/peer_network.ts";
 import type { PeerProbes } from "./peers/peer_probes.ts";
-import { decodeRequest, encodeResponse, type PeerRequest, type ProbeResponse, SeenRequests } from "./peers/peer_rpc.ts";
+import {
+  decodeRequest,
+  encodeResponse,
+  type PeerRequest,
+  type ProbeReport,
+  type ProbeResponse,
+  SeenRequests,
+} from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
 import type { ReadIndexResult, ReadRounds, Reads } from "./requests/reads.ts";
 import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
@@ -229,10 +236,11 @@ export class Inbound implements WatchingHandler {
   #probeResponse(withReport: boolean): ProbeResponse {
     const { applier, clock, disk: { own: disk }, engine: { node }, leadership: { isEligible, priority, stalled } } =
       this.#parts;
-    const report = {
+    const report: ProbeReport = {
       promiseMs: node.options.promiseMs ?? 0,
       priority,
       isEligible,
+      ...this.#parts.disk.waitsForSnapshotRoom && { waitsForRoom: true },
       stalled,
       applied: applier.index,
       disk,

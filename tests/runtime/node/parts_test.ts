@@ -162,6 +162,7 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
     assertEquals(decodeResponse(type, encodeResponse(type, answer)), E.right(answer));
   const report = { promiseMs: 0.5, priority: 2, isEligible: false, stalled: "disk", applied: 9 } as const;
   roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report }));
+  roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: { ...report, waitsForRoom: true } }));
   const links = new Map([[2, { quickestMs: 1, medianMs: 2, backlogBytes: 3 }]]);
   roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: { ...report, links, hasLeaderWork: true } }));
   const blocked = { ...report, links, hasLeaderWork: false, sinceBlockMs: 0 };

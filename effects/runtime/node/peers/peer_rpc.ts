@@ -506,6 +506,8 @@ export interface ProbeReport extends Report {
   readonly promiseMs: number;
   /** Whether the node is fit to take over leadership. */
   readonly isEligible: boolean;
+  /** Set if the node is not eligible, and applies nothing until it has room for a snapshot. */
+  readonly waitsForRoom?: true;
   readonly stalled: StalledComponent | null;
   /** Absent if the size of the node's volume is unknown, or the node runs an older release. */
   readonly disk?: DiskSpace;
@@ -518,10 +520,13 @@ export interface ProbeReport extends Report {
 /** Indexed by wire code. */
 const STALLS = [null, "disk", "stateMachine"] as const;
 
+/** Earlier releases read every code but 1 as not eligible, so the last one needs no gate. */
+const ELIGIBILITY = { no: 0, yes: 1, waitsForRoom: 2 } as const;
+
 function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writer.varint(Math.floor(report.promiseMs * 1_000));
   writer.varint(report.priority);
-  writer.u8(Number(report.isEligible));
+  writer.u8(ELIGIBILITY[report.isEligible ? "yes" : report.waitsForRoom ? "waitsForRoom" : "no"]);
   writer.u8(STALLS.indexOf(report.stalled));
   writer.varint(report.applied);
   writer.varint(Math.min(report.disk?.freeBytes ?? 0, Number.MAX_SAFE_INTEGER));
@@ -538,11 +543,15 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
   if (sinceBlockMs !== undefined) writer.varint(Math.round(sinceBlockMs));
 }
 
+function eligibilityOf(code: number): Pick<ProbeReport, "isEligible" | "waitsForRoom"> {
+  return { isEligible: code === ELIGIBILITY.yes, ...code === ELIGIBILITY.waitsForRoom && { waitsForRoom: true } };
+}
+
 function readProbeReport(reader: Reader): ProbeReport {
   const report: ProbeReport = {
     promiseMs: reader.varint() / 1_000,
     priority: reader.varint(),
-    isEligible: reader.u8() === 1,
+    ...eligibilityOf(reader.u8()),
     stalled: STALLS[reader.u8()] ?? null,
     applied: reader.varint(),
   };

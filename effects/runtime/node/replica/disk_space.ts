@@ -62,6 +62,8 @@ export class DiskWatch {
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
   readonly #parts: DiskWatchParts;
+  /** The peers that have not taken the last snapshot that this node offered them. */
+  readonly #failedOffers = new Set<NodeId>();
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
   #assessed: DiskObservation | undefined;
@@ -224,13 +226,21 @@ export class DiskWatch {
     return declinesSnapshots(this.#verdict.samples.get(id)?.disk);
   }
 
+  /** Call when the transfer of a snapshot to a peer has ended. */
+  snapshotSent(id: NodeId, hasArrived: boolean): void {
+    if (hasArrived) this.#failedOffers.delete(id);
+    else this.#failedOffers.add(id);
+  }
+
   /** Whether this node leads, and a peer has no room for the snapshot that it needs. */
   isStranded(id: NodeId): boolean {
     const { engine: { node }, probes } = this.#parts;
     const [position, report] = [positionOf(node.configuration, id), probes.lastReportOf(id)];
     if (node.role !== "leader" || position < 0 || report === undefined) return false;
-    const [{ applied, disk: space, isEligible }, { match }] = [report, node.own.progress[position]];
-    return isStranded({ applied, isEligible, match, space }, node.log.snapshot.index, this.#stateBytes);
+    const { applied, disk: space, waitsForRoom = false } = report;
+    const { match } = node.own.progress[position];
+    const hasDeclined = this.#failedOffers.has(id) || this.declinesSnapshots(id);
+    return isStranded({ applied, hasDeclined, match, space, waitsForRoom }, node.log.snapshot.index, this.#stateBytes);
   }
 
   discardsStateFor(snapshot: DeclinedSnapshot): boolean {

@@ -271,6 +271,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#sending.delete(peer);
     if (!arrived) this.holds.end(peer);
     if (signal.aborted) return;
+    this.#parts.disk.snapshotSent(peer, arrived);
     if (arrived) this.counters.snapshotsSent++;
     else this.counters.snapshotsFailed++;
     logger.log("info", "A snapshot was sent", { to: peer, index: snapshot.index, arrived, bytes, ms });

@@ -31,6 +31,8 @@ class Outage {
   hasStopped = false;
   /** The reply to the last acknowledged write. */
   value = 0;
+  /** How long a node takes to load one chunk of a snapshot. */
+  chunkMs = 5;
 
   constructor(fullShare: number, ratio: number, isDiscardable: boolean, seed = 1) {
     const stateBytes = Math.floor(fullShare * CAPACITY);
@@ -61,7 +63,7 @@ class Outage {
       this.disks[id],
       this.layout,
       stored,
-      () => wait(5, clock),
+      () => wait(this.chunkMs, clock),
     );
     const logger = { ...silentLogger, log: (_: string, line: string) => void (id === 3 && (this.log += `${line}\n`)) };
     if (id === 3) Object.assign(this, { log: "", hasStopped: false });
@@ -195,6 +197,22 @@ for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load"
       await outage.write();
     }
     assertEquals(right(await cluster.waitFor(cluster.node(1).changeMembers({ remove: [3] }))).voters, [1, 2]);
+  });
+}
+
+for (const phase of ["receives", "loads"]) {
+  Deno.test(`a follower counts for the quorum of a change while it ${phase} a snapshot that fits`, async () => {
+    await using outage = new Outage(0.5, 4, false);
+    const { cluster, layout } = outage;
+    if (phase === "receives") {
+      cluster.network.set({ snapshotBytesPerMs: layout.snapshotBytes / 4_000 }, { from: 1, to: 3 });
+    } else outage.chunkMs = 200;
+    await outage.begin();
+    // The leader's estimate is too high, because a restored database has no unused pages.
+    Object.assign(outage.machines[3], { layout: { ...layout, stateBytes: layout.snapshotBytes } });
+    await cluster.clock.advance(1_200);
+    right(await cluster.waitFor(cluster.node(1).changeMembers({ remove: [2] }, { timeoutMs: 30_000 })));
+    assert(await outage.catchesUp(), outage.log);
   });
 }
 
