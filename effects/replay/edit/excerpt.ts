@@ -9,8 +9,14 @@ import { detached } from "../message_log/events/log_event.ts";
 import { RECORDED_HEADER } from "../message_log/formats/native/log_line.ts";
 import { replayLogs } from "../message_log/read_log.ts";
 import { asCollectedLine, asPlainLine } from "../message_log/lines/save_line.ts";
-import type { SavedLine } from "../message_log/lines/saved_line.ts";
-import { type LogSource, runPasses, type SavedLog } from "../message_log/lines/saved_log.ts";
+import { plainLine, type SavedLine } from "../message_log/lines/saved_line.ts";
+import {
+  type LogSource,
+  MAX_SAVED_LINE_CHARS,
+  type Passes,
+  runPasses,
+  type SavedLog,
+} from "../message_log/lines/saved_log.ts";
 import { partsOf, type Tries } from "./minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
 import { scenarioOf, wasSent } from "./scenario/scenario.ts";
@@ -47,21 +53,30 @@ const WINDOWS = [0, 8, 64, 512, 4_096];
 
 /**
  * Returns the fewest lines that have the target's findings. They form one file, unless the findings depend on which node
- * has written which line. Null if no plain file has the findings, which can happen if the logs have lost lines.
+ * has written which line. Null if no selection of lines has the findings.
  */
 export async function shrinkToExcerpt(
   target: Target,
   context: ExcerptContext,
   tries: Tries,
 ): Promise<readonly LogFile[] | null> {
-  const exact = new ExcerptSearch(target, context, tries, false);
-  // Where lines may be lost, a rule is skipped. A plain file breaks that rule until enough of its lines are left out.
-  for (const search of [exact, new ExcerptSearch(target, context, tries, true)]) {
+  const exact = new ExcerptSearch(target, context, tries, "exact");
+  for (const mode of MODES) {
+    const search = mode === "exact" ? exact : new ExcerptSearch(target, context, tries, mode);
     const start = await search.findStart();
-    if (start !== null) return await exact.simplestForm(await search.minimize(start));
+    const files = start === null ? null : await exact.simplestForm(await search.minimize(start));
+    if (files !== null) return files;
   }
   return null;
 }
+
+/**
+ * The searches, in the order in which they are tried. The later ones are for logs that have lost lines.
+ * - `exact`: the lines that the program wrote must have the same findings.
+ * - `anyOtherKinds`: they may also break a rule that was skipped, until enough of them are left out.
+ * - `asSaved`: it selects from the lines of the files themselves, which still show where one was lost.
+ */
+const MODES = ["exact", "anyOtherKinds", "asSaved"] as const;
 
 /** Lines that have the findings, and those of them that must stay. */
 interface Start {
@@ -72,14 +87,17 @@ interface Start {
 class ExcerptSearch {
   /** The logs that begin with the header of `recordLog`. */
   readonly #recorded = new Set<SavedLog>();
+  readonly #logs: readonly SavedLog[];
   #unsentInTarget: number | undefined;
 
   constructor(
     readonly target: Target,
     readonly context: ExcerptContext,
     readonly tries: Tries,
-    readonly ignoresOtherKinds: boolean,
-  ) {}
+    readonly mode: typeof MODES[number],
+  ) {
+    this.#logs = mode === "asSaved" ? context.saved.flatMap((log) => log.split()) : context.saved;
+  }
 
   /** Reads more and more of the logs, because all their text may not fit into memory. */
   async findStart(): Promise<Start | null> {
@@ -147,12 +165,12 @@ class ExcerptSearch {
   }
 
   async #read(isWanted: (line: Line) => boolean): Promise<readonly Line[]> {
-    const { checkMemory, saved: logs, sources } = this.context;
+    const { checkMemory, sources } = this.context;
     const lines: Line[] = [];
-    for (const log of logs) {
+    for (const log of this.#logs) {
       let number = 0;
       const positionOf = log.positions();
-      const passes = log.read((saved) => {
+      const take = (saved: SavedLine): boolean => {
         if (saved.interruption !== undefined) return true;
         number = positionOf?.(saved.line) ?? number + 1;
         if (number === 0) return true;
@@ -160,8 +178,8 @@ class ExcerptSearch {
         if (number === 1 && isHeader(line)) this.#recorded.add(log);
         if (isWanted(line)) lines.push({ ...line, saved: { ...saved, text: detached(saved.text) } });
         return true;
-      });
-      await runPasses(passes, sources, checkMemory);
+      };
+      await runPasses(this.mode === "asSaved" ? readAsSaved(log, take) : log.read(take), sources, checkMemory);
     }
     return byLog(lines).flatMap((own) => own.toSorted((a, b) => a.number - b.number));
   }
@@ -190,7 +208,7 @@ class ExcerptSearch {
     const logs = await attempt(() => replayLogs(sources, () => ({ defersCauses: true }), options))();
     if (E.isLeft(logs) || logs.right.length !== 1) return null;
     const [{ findings }] = logs.right;
-    const found = targetOf(this.ignoresOtherKinds ? withoutNewKinds(target, findings) : findings);
+    const found = targetOf(this.mode === "anyOtherKinds" ? withoutNewKinds(target, findings) : findings);
     if (found === null || !beginsAlike(target, found) || countNewKinds(target, found) > 0) return null;
     if (wordsOf(found) !== wordsOf(target)) return null;
     const unsent = this.#countUnsent(found);
@@ -203,6 +221,14 @@ class ExcerptSearch {
     const { actions } = scenarioOf(() => eventsOfLog(group.events, native.disk, this.context.checkMemory));
     return actions.filter((one) => one.type === "input" ? isFromPeer(one.message) : !wasSent(one)).length;
   }
+}
+
+/** Passes the lines of a log's only file to `take`, without restoring them. */
+function* readAsSaved({ index: file }: SavedLog, take: (line: SavedLine) => boolean): Passes<number> {
+  let count = 0;
+  const decoding = { fatal: false, longest: MAX_SAVED_LINE_CHARS, mayBeEmpty: true };
+  yield { file, decoding, take: (text) => take(plainLine(text, ++count)) };
+  return count;
 }
 
 function byLog(lines: readonly Line[]): readonly (readonly Line[])[] {

@@ -11,6 +11,7 @@ import {
   sharedFile,
   withLostEndings,
 } from "../message_log/recorded_runs.ts";
+import { COLLECTORS } from "../saved/forms.ts";
 import { assertOnlySentMessages, shrunk } from "./shrunk_logs.ts";
 
 const MAX_LINES = 72;
@@ -38,6 +39,15 @@ for (const [name, mistake] of Object.entries(MISTAKES)) {
     assertGreater(count, 0, "the mistake must show in some run");
   });
 }
+
+landingTest("shrink keeps a finding that depends on where a collector has lost a line", async () => {
+  const files = [...filePerNode(recordRun(5, Object.values(MISTAKES)[0]))].map(([name, text]) => {
+    const records = text.trimEnd().split("\n").flatMap((line, i) => COLLECTORS["json-file"].collect(line, i, 1));
+    return [name, records.map((record, i) => `${i === 2 ? record.slice(0, 30) : record}\n`).join("")] as const;
+  });
+  const result = await shrunk(new Map(files), "with truncated records");
+  assertLessOrEqual(result!.lines, MAX_LINES);
+});
 
 landingTest("shrink finds nothing to keep in a correct run", async () => {
   // The schedules repeat one `random` for several ticks, which breaks rule 6 of the contract.
