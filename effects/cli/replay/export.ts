@@ -12,7 +12,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, orThrow, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output, Progress } from "../terminal/output.ts";
+import { type Output, printData, type Progress } from "../terminal/output.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
@@ -115,7 +115,7 @@ function linesOf({ records, story }: NodeRecording, count: ReadCount): AsyncIter
 
 async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {
   for await (const some of lines) {
-    some.forEach(output.out);
+    for (const line of some) printData(output, line);
     await progress?.(some.length);
   }
 }

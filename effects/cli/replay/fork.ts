@@ -20,7 +20,7 @@ import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { attempt, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import { type Output, printData, withProgress } from "../terminal/output.ts";
 import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";
 import { logOf } from "./log_output.ts";
 import type { ForkOptions } from "./options.ts";
@@ -33,7 +33,8 @@ export function fork(options: ForkOptions, output: Output): TaskEither<Problem, 
     openInput(options.files, output, run),
     TE.flatMap((input) => (isOneNode(input, options) ? forkNode : forkCluster)(input, run.segment, options, output)),
     TE.map((lines): ExitCode => {
-      lines.forEach(output.out);
+      const print = options.out === undefined ? (line: string): void => printData(output, line) : output.out;
+      for (const line of lines) print(line);
       return 0;
     }),
   );

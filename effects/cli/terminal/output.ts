@@ -38,13 +38,23 @@ export function withEscapedControls(output: Output): Output {
   const escape = (text: string): string =>
     text.split(/(\t|\r?\n)/).map((part, i) => i % 2 === 0 ? escapeControls(part) : part).join("");
   const { drawing, prints = false, terminal } = output;
-  return {
+  const escaped: Output = {
     out: (line) => output.out(escape(line)),
     err: (line) => output.err(escape(line)),
     terminal,
     prints,
     ...drawing && { drawing },
   };
+  if (!prints) UNESCAPED.set(escaped, output);
+  return escaped;
+}
+
+/** `Output` is public, so it cannot gain a field for this. */
+const UNESCAPED = new WeakMap<Output, Output>();
+
+/** Writes a line of a log or a recording. Unless it goes to a terminal, it must equal the line in a written file. */
+export function printData(output: Output, line: string): void {
+  (UNESCAPED.get(output) ?? output).out(line);
 }
 
 /** Runs `work` with a progress bar and removes the bar afterwards. `total` is the amount of work, in any unit. */
