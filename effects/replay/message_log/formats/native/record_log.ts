@@ -57,7 +57,11 @@ export interface RecordedLog {
  * ]);
  * ```
  */
-export function recordLog(options: NumberedLogOptions | RecordLogOptions = {}): RecordedLog {
+export function recordLog(options?: NumberedLogOptions): RecordedLog;
+/** Creates a message log without numbers. */
+// This signature comes last, because `Parameters<typeof recordLog>` takes the last one.
+export function recordLog(options?: RecordLogOptions): RecordedLog;
+export function recordLog(options: RecordLogOptions = {}): RecordedLog {
   const { numbered }: NumberedLogOptions = options;
   return recordWith(numberingFor(numbered), options);
 }
