@@ -42,6 +42,8 @@ Deno.test("a rule that the written order breaks is named, unless a collector has
     const lines = EARLY_LEADER.flatMap((call, i) => collect(JSON.stringify(call), i, call.to));
     assertEquals(right(checkLog([VOTERS, ...lines])).verdict, "passed", name);
   }
+  const withoutProcessIds = EARLY_LEADER.map((call) => `Jan 01 10:00:00 host raft${call.to}: ${JSON.stringify(call)}`);
+  assertEquals(right(checkLog([VOTERS, ...withoutProcessIds])).verdict, "passed");
 });
 
 const CORRECT = [...[2, 3, 4, 5].map((to) => vote(1, to)), heartbeat(1, 2)];
@@ -59,6 +61,27 @@ Deno.test("an array of messages is read after any heading", () => {
   for (const heading of ["messages:", "messages =", "done,", "RPCs (", "messages"]) {
     assertEquals(right(checkLog([heading, JSON.stringify(CORRECT)])).messages, 10, heading);
   }
+});
+
+Deno.test("an array of objects may also be one call, or a prefix", () => {
+  const calls = [vote(1, 3), vote(2, 3)];
+  const pairs = calls.map(({ request, response, to }) => JSON.stringify([{ ...request, to }, response]));
+  const tagged = calls.map((call) => `[{"thread":"main"}] ${JSON.stringify(call)}`);
+  for (const lines of [pairs, tagged]) {
+    const { violations } = right(checkLog(lines.flatMap((line) => ["rpc:", line])));
+    assertEquals(violations.map(({ rule }) => rule), ["two-votes"], lines[0]);
+  }
+});
+
+Deno.test("a program's own fields are not those of numbered lines", () => {
+  for (const raftfold of ["n1:7:1798761600000", "main:42:deadbeef"]) {
+    const lines = [{ msg: "start", raftfold }, vote(1, 3), vote(2, 3)].map((line) => JSON.stringify(line));
+    assertEquals(right(checkLog(lines)).verdict, "failed", raftfold);
+    const native = [{ nodes: [1] }, { node: 1, message: { type: "Campaign" } }];
+    assertEquals(right(checkLog(native.map((line) => JSON.stringify({ raftfold, ...line })))).verdict, "passed");
+  }
+  const header = '{"version":"1.7","nodes":[1,2,3],"repeated":true,"disk":"logged"}';
+  assertEquals(right(checkLog([header, '{"node":1,"message":{"type":"Campaign"}}'])).verdict, "passed");
 });
 
 landingTest("a correct run whose nodes share a logger is neither refused nor accused", () => {

@@ -47,15 +47,23 @@ landingTest(
   },
 );
 
-landingTest("another Raft's run is incomplete without the file of a stated voter that has sent messages", async () => {
-  const followers = { "bob.log": callsTo(2), "carol.log": callsTo(3) };
-  assertEquals(await replay(followers), "incomplete");
-  // A leader may handle no call.
-  for (const lines of [[], callsTo(), [...callsTo(), "raftfold: applied 1 1 x"]]) {
-    const files = { ...followers, "alice.log": lines };
-    for (const path of ["", "*.log"]) assertStringIncludes(await replay(files, [path]), "passed");
-  }
-});
+landingTest(
+  "another Raft's run is incomplete without the file of a stated voter that has logged something",
+  async () => {
+    const followers = { "bob.log": callsTo(2), "carol.log": callsTo(3) };
+    const { request, response, ...ends } = vote(2, 3);
+    const laterVote = { ...ends, request: { ...request, term: 2 }, response: { ...response, term: 2 } };
+    for (const line of [JSON.stringify(laterVote), "raftfold: applied 3 1 x"]) {
+      assertEquals(await replay({ ...followers, "carol.log": [...callsTo(3), line] }), "incomplete", line);
+    }
+    // A leader may handle no call, and so never create its file.
+    assertEquals(await replay(followers), "passed");
+    for (const lines of [[], callsTo(), [...callsTo(), "raftfold: applied 1 1 x"]]) {
+      const files = { ...followers, "alice.log": lines };
+      for (const path of ["", "*.log"]) assertStringIncludes(await replay(files, [path]), "passed");
+    }
+  },
+);
 
 landingTest("no subset of a healthy cluster's logs gets a hint", () => {
   const cluster = new Processes().lead(1, "a");
@@ -91,6 +99,28 @@ landingTest("the spaces that journald strips from the parts of a line never caus
       }
     }
   }
+});
+
+landingTest("a line from which journald has stripped no space is whole, with a priority or any limit", () => {
+  const logs = linesOf(new Processes().lead(1, `set key ${"x".repeat(60_000)}`));
+  for (const [lineMax, priority] of [[49_152, "<6>"], [1_500, ""], [50_500, ""]] as const) {
+    const saved = logs.flatMap((lines, node) =>
+      lines.flatMap((line) =>
+        wrapped([priority + line], lineMax)
+          .map((part, i) => journalRecord(part.slice(i === 0 ? priority.length : 0), 0, node, part.length === lineMax))
+      )
+    );
+    assertEquals(right(checkLog(saved)).verdict, "passed", `${lineMax} ${priority}`);
+  }
+});
+
+landingTest("export and fork keep the control characters of the data that they print", async () => {
+  const applied = "raftfold: applied 1 1 set\x1fa";
+  const root = writeFiles(tempDirectory(), [["run.jsonl", [...NATIVE, applied]]]);
+  assertStringIncludes((await run("export", root, "--to", "log")).out, applied);
+  const propose = '{"type":"Propose","entries":["a\u202e"]}';
+  const forked = await run("fork", root, "--to", "log", "--at", "1", "--insert", `1:${propose}`);
+  assertStringIncludes(forked.out, "a\u202e");
 });
 
 landingTest("control characters in a file's name or a property's message do not reach the terminal", async () => {

@@ -58,8 +58,8 @@ const PREFIXES: readonly RegExp[] = [
   `()${PRECISE_TIME}`,
 ].map((pattern) => new RegExp(`^${pattern}`, "u"));
 
-/** Compose pads every name with at least two spaces, and journalctl adds the process id. */
-const OWN_PREFIX = /\S \| ?$|[^\]]: $/;
+/** Compose pads every name with at least two spaces, and syslog names a host where a logger names its level. */
+const OWN_PREFIX = /\S \| ?$| (?:trace|debug|info|warn|warning|error) \S*[^\s\]]: $/i;
 
 const PRECISE_TIMES = new RegExp(PRECISE_TIME, "g");
 

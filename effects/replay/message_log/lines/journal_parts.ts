@@ -4,6 +4,9 @@ import type { SavedLine } from "./saved_line.ts";
 
 const DEFAULT_LINE_MAX = 48 * 1_024;
 
+/** The log does not state `LineMax`, but people usually configure a multiple of one of these. */
+const ROUND_UNITS = [1_000, 1_024];
+
 /** A part that lacks three bytes may instead have lost its priority, such as `<6>`. */
 const MAX_RESTORED_SPACES = 2;
 
@@ -13,16 +16,20 @@ const UTF_8 = new TextEncoder();
 
 /** Joins the parts of a line with the spaces that were stripped. Returns null if their number is unknown. */
 export function joinJournalParts(parts: readonly string[]): string | null {
-  const hasSpaces = parts.some((part) => part.includes(" "));
-  let text = "";
-  for (const part of parts.slice(0, -1)) {
-    const bytes = byteLengthOf(part);
+  const full = parts.slice(0, -1).map((text) => ({ text, bytes: byteLengthOf(text) }));
+  const longest = full.reduce((max, { bytes }) => Math.max(max, bytes), 0);
+  // A run of spaces is only suspected if the line has another that is as long.
+  const maxStripped = Math.max(1, longestRunOfSpaces(parts));
+  let joined = "";
+  for (const { bytes, text } of full) {
     const missing = DEFAULT_LINE_MAX - bytes;
     const isRestorable = missing >= 0 && missing <= MAX_RESTORED_SPACES;
-    if (!isRestorable && !mayBeLimit(bytes) && (hasSpaces || mayBeLimit(bytes + 1))) return null;
-    text += isRestorable ? part + " ".repeat(missing) : part;
+    const limits = [longest, ...ROUND_UNITS.map((unit) => Math.ceil(Math.max(1, bytes) / unit) * unit)];
+    const isRound = bytes > 0 && ROUND_UNITS.some((unit) => bytes % unit === 0);
+    if (!isRestorable && !isRound && limits.some((limit) => limit > bytes && limit - bytes <= maxStripped)) return null;
+    joined += isRestorable ? text + " ".repeat(missing) : text;
   }
-  return text + parts.at(-1);
+  return joined + parts.at(-1);
 }
 
 /** Whether these parts of a line seem to be from journalctl's text output, which does not mark a split. */
@@ -31,9 +38,10 @@ export function areJournalParts(parts: readonly SavedLine[]): boolean {
     Math.ceil(byteLengthOf(parts[0].text) / 1_024) * 1_024 === DEFAULT_LINE_MAX;
 }
 
-/** The log does not state `LineMax`, but people configure round numbers. */
-function mayBeLimit(bytes: number): boolean {
-  return bytes > 0 && (bytes % 1_024 === 0 || bytes % 1_000 === 0);
+function longestRunOfSpaces(parts: readonly string[]): number {
+  let longest = 0;
+  for (const part of parts) for (const [run] of part.matchAll(/ +/g)) longest = Math.max(longest, run.length);
+  return longest;
 }
 
 /** A lone surrogate stands for one byte of a character that was split. */

@@ -19,8 +19,8 @@ import { readInspected, readWithEscapedQuotes } from "./requoted_lines.ts";
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */
 export interface ScanListener {
   intact?(found: NumberedLine, saved: SavedLine, suffix: string): void;
-  /** `cause` is a clause. */
-  damaged?(claimed: LineId, saved: SavedLine, cause: string): void;
+  /** `cause` is a clause, and `text` is what remains of the line. */
+  damaged?(claimed: LineId, saved: SavedLine, cause: string, text: string): void;
   /** `text` begins with `raftfold: applied`. It has only those words if the rest is damaged. */
   applied?(text: string, saved: SavedLine): void;
   /** A line of `recordLog` without a number. */
@@ -183,7 +183,7 @@ export class LineScanner {
     const claimed = claimedIdOf(text);
     if (claimed === null) return this.#listener.unrelated?.();
     this.hasBrokenLines = true;
-    this.#listener.damaged?.(claimed, saved, cause);
+    this.#listener.damaged?.(claimed, saved, cause, text);
   }
 }
 

@@ -16,10 +16,14 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   const present = new Set(owners.flat());
   const missing = new Set<NodeId>();
   const senders = new Set<NodeId | undefined>();
+  /** A node that only makes calls has nothing to log, and may never have created its file. */
+  let hasOnlyCalls = true;
   for (const events of logs) {
     for (const event of events) {
       const { happened } = event;
-      senders.add("rpc" in happened ? happened.rpc.from : peerMessageOf(event)?.from);
+      const message = peerMessageOf(event);
+      senders.add("rpc" in happened ? happened.rpc.from : message?.from);
+      hasOnlyCalls &&= message === null && !("applied" in happened);
       // Unless two of its voters have files, one file may hold the whole cluster.
       if (!("voters" in happened) || happened.voters.filter((id) => present.has(id)).length < 2) continue;
       for (const id of happened.voters) if (!present.has(id)) missing.add(id);
@@ -29,11 +33,13 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   const unattributed = owners.filter(({ length }) => length === 0).length +
     otherFiles.filter((name) => extensions.has(extensionOf(name))).length;
   if (missing.size <= unattributed) return [];
+  senders.delete(undefined);
+  const hasSoleCaller = hasOnlyCalls && senders.size === 1;
   return [{
     text: `No file beside ${files[0].log.name} has the lines of ${nodesInWords([...missing])}. ` +
       "Pass the logs of all stated voters together.",
     // A voter that has sent nothing may never have run.
-    isOmission: [...missing].filter((id) => senders.has(id)).length > unattributed,
+    isOmission: !hasSoleCaller && [...missing].filter((id) => senders.has(id)).length > unattributed,
     namesFile: true,
   }];
 }

@@ -109,10 +109,25 @@ export class ForeignReader implements EventReader {
     this.#isLineUnknown = false;
     // A prefix may name the receiver, or give the time.
     const whole = text.trim() === "" || isOwnDelivery(text) ? text : origin.prefix + text;
-    // An array after a heading arrives whole, because only the joiner knows that it is not a part of a larger value.
-    const events = elementsOf(whole)?.flatMap((one) => this.#takeOne(one, origin)) ?? this.#takeOne(whole, origin);
+    const elements = ForeignReader.#separateMessagesIn(whole, origin);
+    const events = elements?.flatMap((one) => this.#takeOne(one, origin)) ?? this.#takeOne(whole, origin);
     this.latestLines.push({ text, line: origin.line, isUnknown: this.#isLineUnknown });
     return events;
+  }
+
+  /**
+   * The elements of an array of messages. One that follows a heading arrives whole, because only the joiner knows that
+   * it is not a part of a larger value. Null for any other line, such as a request and its response in one array.
+   */
+  static #separateMessagesIn(text: string, origin: LineOrigin): readonly string[] | null {
+    const elements = elementsOf(text);
+    if (elements === null) return null;
+    const countMessages = (parts: readonly string[]): number => {
+      const trial = new ForeignReader();
+      for (const part of parts) trial.#takeOne(part, origin);
+      return trial.messages;
+    };
+    return countMessages(elements) > countMessages([text]) ? elements : null;
   }
 
   #takeOne(raw: string, { at: collectedAt, line }: LineOrigin): readonly LogEvent[] {

@@ -259,8 +259,9 @@ export class LogReader implements EventReader {
   }
 
   #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
-    // In any other place, a field of that name is a remark.
-    const isRepeated = this.#lastText.endsWith(REPEATED_HEADER_END) && "version" in whole;
+    // In any other place, or beside mere ids, a field of that name is a remark.
+    const isRepeated = this.#lastText.endsWith(REPEATED_HEADER_END) && "version" in whole &&
+      Array.isArray(whole.nodes) && whole.nodes.some(isObject);
     const { repeated: _, ...others } = whole;
     const value = isRepeated ? others : whole;
     const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";

@@ -30,7 +30,10 @@ export const EXACT_MARKER: RegExp = new RegExp(String.raw`^\{"raftfold":"${ID_AN
 const QUOTE = String.raw`(?:\\{0,15}"{1,2}|\\{1,8}u0022)`;
 
 /** A marker anywhere in a text. It may be reformatted or escaped. */
-export const ANY_MARKER: RegExp = new RegExp(`raftfold${QUOTE} ?: ?${QUOTE}${ID_AND_NUMBER}[\\da-f]{8}`);
+export const ANY_MARKER: RegExp = new RegExp(`raftfold${QUOTE} ?: ?${QUOTE}${ID_AND_NUMBER}[\\da-f]{8}(?!\\w)`);
+
+/** Every line of `recordLog` has one of these fields. */
+const OWN_FIELD = new RegExp(`${QUOTE}(?:nodes?|version)${QUOTE}`);
 
 const CHECKSUM_CHARS = 8;
 const ZERO = 0x30;
@@ -79,6 +82,11 @@ export function readReformatted(object: string): NumberedLine | null {
 export function claimedIdOf(text: string): LineId | null {
   const [, id, number] = ANY_MARKER.exec(text) ?? [];
   return id === undefined ? null : { id, number: Number(number) };
+}
+
+/** Whether a line with a wrong checksum still looks like a recorder's. */
+export function resemblesNumberedLine(text: string): boolean {
+  return OWN_FIELD.test(text);
 }
 
 const UTF_8 = new TextEncoder();

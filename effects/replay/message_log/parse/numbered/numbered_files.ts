@@ -3,7 +3,7 @@ import { lastUpTo } from "../../../common/binary_search.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { type LogPart, MAX_SAVED_LINE_CHARS, type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
-import { ANY_MARKER } from "../../formats/native/marker.ts";
+import { ANY_MARKER, resemblesNumberedLine } from "../../formats/native/marker.ts";
 
 /** `"raftfold` in a list of bytes, as which journald saves a line with colors. */
 const MARKER_BYTES = "34,114,97,102,116,102,111,108,100";
@@ -18,7 +18,9 @@ export function* hasMarker(
   maxLines: number = Infinity,
 ): Passes<boolean> {
   // Every log takes this pass, so it only searches.
-  let [count, mayHaveMarker, isFound] = [0, false, false];
+  let count = 0;
+  let mayHaveMarker = false;
+  let isFound = false;
   const take = (line: string): boolean => {
     mayHaveMarker = line.includes("raftfold")
       ? MARKER_START.test(line) || ANY_MARKER.test(line)
@@ -27,11 +29,20 @@ export function* hasMarker(
   };
   yield { file: part.file, decoding: { fatal: false, longest: maxChars, mayBeEmpty: true }, take };
   if (!mayHaveMarker) return false;
-  const found = (): void => void (isFound = true);
-  const scanner = new LineScanner({ intact: found, damaged: found }, maxChars);
+  // A program may have a field of that name too. A recorder gives each line another number.
+  const claims = new Set<string>();
+  let damagedLines = 0;
+  const scanner = new LineScanner({
+    intact: () => void (isFound = true),
+    damaged({ id, number }, _saved, _cause, text): void {
+      if (!resemblesNumberedLine(text)) return;
+      damagedLines++;
+      isFound ||= claims.add(`${id}:${number}`).size > 1;
+    },
+  }, maxChars);
   yield* new SavedLog([part], maxChars).read((line) => (scanner.take(line), !isFound));
   scanner.finish();
-  return isFound;
+  return isFound || damagedLines === 1;
 }
 
 export interface NumberedFile extends LogPart {
