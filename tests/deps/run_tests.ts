@@ -7,7 +7,7 @@ import { flagsForRealStd, PINNED_MODULES } from "./real_std.ts";
 const DOWNLOAD_TIMEOUT_MS = 4_000;
 /** With these flags, the user decides where modules come from. */
 const RESOLUTION_FLAG =
-  /^(-c|--(import-map|config|no-config|cached-only|no-remote|min-dep-age|minimum-dependency-age))(=|$)/;
+  /^(-c|--(import-map|lock|config|no-config|cached-only|no-remote|min-dep-age|minimum-dependency-age))(=|$)/;
 
 const forced = Deno.env.get("RAFTFOLD_STD") || undefined;
 if (forced !== undefined && forced !== "real" && forced !== "stand-ins") {
@@ -29,21 +29,33 @@ async function main(): Promise<number> {
     if (flag !== undefined) return await testOnStandIns(`${flag.split("=")[0]} is given`);
   }
 
-  const directory = Deno.makeTempDirSync({ prefix: "raftfold-std-" });
+  let directory: string;
+  try {
+    directory = Deno.makeTempDirSync({ prefix: "raftfold-std-" });
+  } catch (error) {
+    if (forced === "real") throw error;
+    return await testOnStandIns("no temporary directory can be created");
+  }
   globalThis.addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
   const lock = `${directory}/std.lock`;
-  const code = await deno(
-    ["cache", "--quiet", "--no-config", "--no-npm", "--min-dep-age=0", `--lock=${lock}`, ...PINNED_MODULES],
-    forced === "real" ? {} : { stderr: "null", signal: AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS) },
-  );
+  const isDownloaded = await download(lock);
   if (signalExitCode !== undefined) return signalExitCode;
-  if (code === 0) {
+  if (isDownloaded) {
     console.error("Using @std from JSR, through a temporary import map that replaces the one in deno.json.");
     return await deno(["test", ...flagsForRealStd(lock, directory), ...Deno.args]);
   }
   if (forced === undefined) return await testOnStandIns("the download from JSR failed or was too slow");
   console.error("Cannot download @std from JSR. To test offline, run `deno task test` without RAFTFOLD_STD=real.");
   return 1;
+}
+
+/** Deno also caches a wrong answer, such as the page of a captive portal, so a second attempt bypasses the cache. */
+async function download(lock: string): Promise<boolean> {
+  const args = ["cache", "--quiet", "--no-config", "--no-npm", "--min-dep-age=0", `--lock=${lock}`, ...PINNED_MODULES];
+  const signal = forced === "real" ? undefined : AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS);
+  if (await deno(args, { stderr: "null", signal }) === 0) return true;
+  if (signal?.aborted || signalExitCode !== undefined) return false;
+  return await deno([...args, "--reload"], { stderr: forced === "real" ? "inherit" : "null", signal }) === 0;
 }
 
 function testOnStandIns(reason: string): Promise<number> {

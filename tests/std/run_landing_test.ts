@@ -40,6 +40,14 @@ landingTest("the launcher uses the real @std if JSR answers, unless the stand-in
   }
 });
 
+landingTest("a wrong answer that Deno has cached does not keep the launcher from the real @std", async () => {
+  let requests = 0;
+  const portal = (request: Request): Response =>
+    requests++ === 0 ? new Response("<html>Sign in</html>") : answer(request);
+  const { stderr, stdout } = await launch(portal, "", "--filter", "passes");
+  assertStringIncludes(stdout, "loaded from the registry", stderr);
+});
+
 landingTest("the launcher passes on a failure, but not its own permissions", async () => {
   const { code, stdout } = await launch(answer, "");
   assertEquals(code, 1);
