@@ -3,6 +3,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertStringIncludes }
 import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { VERSION } from "../../effects/runtime/version.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { readExamples, ROOT } from "../examples/manual.ts";
 import { LANDING, RELEASE, runsLongTests } from "../support/tiers.ts";
@@ -150,7 +151,7 @@ describe("the package from JSR", LANDING, () => {
 
   it("suggests commands that need no clone", async () => {
     const help = await run([...CLI, "replay", "--help"]);
-    assertStringIncludes(help, "deno run -R jsr:@raftfold/raftfold/cli replay log.jsonl");
+    assertStringIncludes(help, `deno run -R jsr:@raftfold/raftfold@${VERSION}/cli replay log.jsonl`);
     assertEquals(help.match(/deno task|effects\/cli\.ts/g), null);
   });
 

@@ -17,7 +17,7 @@ export const conformCommand = command({
   summary: "compare the reducer with recorded transitions",
   description:
     "Runs the reducer on each state and input recorded from etcd-io/raft, and reports where the outcome differs. " +
-    "Without files, checks the recordings in tests/recordings.",
+    "Without files, checks a clone's tests/recordings.",
   examples: [
     "deno task conform",
     "deno task conform tests/recordings/examples.jsonl.gz",
@@ -36,7 +36,7 @@ export const replayCommand = command({
     "with the Raft paper's fields. The format is detected, and unrelated lines are skipped. The logs " +
     "of one cluster's nodes, given as files, a pattern or a directory, are checked as one run, also if they were " +
     "rotated or come from Docker, Kubernetes or journald. For recordings (serve --record), compares every step with " +
-    "the recorded outcome. Without files, replays tests/recordings. The last line is the verdict: passed, failed or " +
+    "the recorded outcome. Without files, replays a clone's tests/recordings. The last line is the verdict: passed, failed or " +
     "incomplete. Exits with 1 for a violation or difference.",
   examples: [
     "deno task replay log.jsonl",

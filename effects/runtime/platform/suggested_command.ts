@@ -24,16 +24,34 @@ export function suggestedCommand(line: string, installation: Installation = curr
 /** The words before a command's name, or null in the root of a clone. */
 function programOf({ cwd, executable, moduleUrl }: Installation, permissions: string): string | null {
   if (executable !== undefined) return quoted(executable);
-  if (!moduleUrl?.endsWith(OWN_PATH)) return "raftfold";
+  if (!moduleUrl?.endsWith(OWN_PATH)) return npmProgramOf(moduleUrl ?? "", cwd);
   const root = moduleUrl.slice(0, -OWN_PATH.length);
   const run = `deno run ${permissions}`;
   const { origin, pathname, protocol } = new URL(`${root}/`);
   if (protocol !== "file:") {
     const isFromJsr = pathname.endsWith(`/@raftfold/raftfold/${VERSION}/`);
-    return `${run} ${isFromJsr ? "jsr:@raftfold/raftfold/cli" : quoted(`${origin}${pathname}effects/cli.ts`)}`;
+    return `${run} ${
+      isFromJsr ? `jsr:@raftfold/raftfold@${VERSION}/cli` : quoted(`${origin}${pathname}effects/cli.ts`)
+    }`;
   }
-  const directory = decodeURIComponent(pathname.replace(/%(?![\da-f]{2})/gi, "%25")).replace(/^\/(?=[a-z]:)/i, "");
-  return directory === `${cwd?.replaceAll("\\", "/")}/` ? null : `${run} ${quoted(`${directory}effects/cli.ts`)}`;
+  const directory = decodedPath(pathname);
+  return directory === asDirectory(cwd) ? null : `${run} ${quoted(`${directory}effects/cli.ts`)}`;
+}
+
+/** The command of the npm package is in the PATH only if it is installed globally. */
+function npmProgramOf(moduleUrl: string, cwd: string | undefined): string {
+  const project = /^file:\/\/(.*?\/)node_modules\//.exec(moduleUrl)?.[1];
+  if (project === undefined) return "raftfold";
+  if (project.includes("/_npx/")) return "npx @raftfold/raftfold";
+  return asDirectory(cwd)?.startsWith(decodedPath(project)) ? "npx raftfold" : "raftfold";
+}
+
+function decodedPath(pathname: string): string {
+  return decodeURIComponent(pathname.replace(/%(?![\da-f]{2})/gi, "%25")).replace(/^\/(?=[a-z]:)/i, "");
+}
+
+function asDirectory(path: string | undefined): string | undefined {
+  return path === undefined ? undefined : `${path.replaceAll("\\", "/")}/`;
 }
 
 function currentInstallation(): Installation {
