@@ -49,7 +49,7 @@
  *
  * ## Run a job in one process
  *
- * {@linkcode startJob} is the shell ready-made. Of the processes that run this program in one directory, one runs the job.
+ * {@linkcode startJob} has its own shell. Of the processes that run this program in one directory, one runs the job.
  *
  * ```ts ignore
  * import { setTimeout as delay } from "node:timers/promises";
