@@ -6,7 +6,7 @@ import { describeNode } from "../../replay/explain/step.ts";
 import type { Joining } from "../../replay/message_log/check/checked_log.ts";
 import {
   type EventSample,
-  LogSummary,
+  type LogSummary,
   MAX_FOLDED_LINES,
   type NotableEvent,
 } from "../../replay/message_log/report/log_summary.ts";
