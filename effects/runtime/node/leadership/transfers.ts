@@ -23,7 +23,7 @@ interface Transfer {
   readonly to: Option<NodeId>;
   readonly reason: string;
   readonly waiter: Waiter<NodeId>;
-  /** How long the poll before it has taken. That time does not count against the caller's timeout. */
+  /** How long the poll before it has taken. Once the poll has ended, the caller's deadline moves by that time. */
   pollMs: number;
 }
 
@@ -73,7 +73,7 @@ export class Transfers {
   ): Promise<Either<ProposeError, NodeId>> {
     const { clock, requests, settings, signal } = this.#parts;
     if (signal.aborted) return E.left(requests.rejected("Aborted"));
-    if (this.#polling?.waiter.waits && isSame(this.#polling.request, request)) {
+    if (this.#polling !== undefined && isSame(this.#polling.request, request)) {
       return E.left(requests.rejected("AlreadyTransferring"));
     }
     const [ticket, transfer] = this.#add(request.to, reason, options);

@@ -72,6 +72,15 @@ for (
   });
 }
 
+clusterTest("a transfer starts although its caller keeps giving up and asking again", {}, async (cluster) => {
+  cluster.network.set({ minDelayMs: 40, maxDelayMs: 40 });
+  for (let attempt = 0; attempt < 10; attempt++) {
+    void cluster.node(1).transferLeadership(3, { signal: AbortSignal.abort() });
+    await cluster.clock.advance(60);
+  }
+  assertEquals(cluster.node(3).status().role, "leader");
+});
+
 // Each timeout is enough for the transfer, as it was in 0.11.0, but not for a poll as well.
 for (const [asked, timeoutMs] of [[1, 500], [2, 700]]) {
   clusterTest(`node ${asked} transfers within ${timeoutMs} ms on slow links`, {}, async (cluster) => {
