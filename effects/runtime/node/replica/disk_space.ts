@@ -31,6 +31,7 @@ import {
   takesEntries,
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
+import { promptMs } from "../../../../core/leadership/contact.ts";
 import type { Append } from "../../../../core/message.ts";
 import { isUnlinked } from "../../disk/unlinked.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
@@ -62,8 +63,8 @@ export class DiskWatch {
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
   readonly #parts: DiskWatchParts;
-  /** The peers that have not taken the last snapshot that this node offered them. */
-  readonly #failedOffers = new Set<NodeId>();
+  /** The peers whose last snapshot transfer has failed, each with the time at which the next began, if it has. */
+  readonly #failedOffers = new Map<NodeId, number | null>();
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
   #assessed: DiskObservation | undefined;
@@ -226,20 +227,29 @@ export class DiskWatch {
     return declinesSnapshots(this.#verdict.samples.get(id)?.disk);
   }
 
-  /** Call when the transfer of a snapshot to a peer has ended. */
+  /** Call when the transfer of a snapshot to a peer begins. */
+  snapshotOffered(id: NodeId): void {
+    if (this.#failedOffers.has(id)) this.#failedOffers.set(id, this.#parts.clock.now());
+  }
+
+  /** Call when it has ended. */
   snapshotSent(id: NodeId, hasArrived: boolean): void {
     if (hasArrived) this.#failedOffers.delete(id);
-    else this.#failedOffers.add(id);
+    else this.#failedOffers.set(id, null);
   }
 
   /** Whether this node leads, and a peer has no room for the snapshot that it needs. */
   isStranded(id: NodeId): boolean {
-    const { engine: { node }, probes } = this.#parts;
+    const { clock, engine: { node }, probes } = this.#parts;
     const [position, report] = [positionOf(node.configuration, id), probes.lastReportOf(id)];
     if (node.role !== "leader" || position < 0 || report === undefined) return false;
     const { applied, disk: space, waitsForRoom = false } = report;
     const { match } = node.own.progress[position];
-    const hasDeclined = this.#failedOffers.has(id) || this.declinesSnapshots(id);
+    const retriedAt = this.#failedOffers.get(id);
+    // A peer declines within one round trip, so it has accepted a transfer that lasts longer.
+    const hasAccepted = retriedAt === undefined ||
+      (retriedAt !== null && clock.now() - retriedAt > promptMs(probes.timing));
+    const hasDeclined = !hasAccepted || this.declinesSnapshots(id);
     return isStranded({ applied, hasDeclined, match, space, waitsForRoom }, node.log.snapshot.index, this.#stateBytes);
   }
 

@@ -261,6 +261,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     this.#sending.set(peer, snapshot);
     this.holds.begin(peer, snapshot.index);
+    this.#parts.disk.snapshotOffered(peer);
     const began = clock.now();
     const arrived = await open.sendSnapshot(message, file.value, signal);
     const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];

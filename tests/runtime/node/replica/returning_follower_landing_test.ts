@@ -200,14 +200,20 @@ for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load"
   });
 }
 
-for (const phase of ["receives", "loads"]) {
+for (const phase of ["receives", "resumes", "loads"]) {
   Deno.test(`a follower counts for the quorum of a change while it ${phase} a snapshot that fits`, async () => {
     await using outage = new Outage(0.5, 4, false);
     const { cluster, layout } = outage;
-    if (phase === "receives") {
+    if (phase !== "loads") {
       cluster.network.set({ snapshotBytesPerMs: layout.snapshotBytes / 4_000 }, { from: 1, to: 3 });
     } else outage.chunkMs = 200;
     await outage.begin();
+    if (phase === "resumes") {
+      await cluster.clock.advance(300);
+      await cluster.stop(3);
+      await cluster.clock.advance(4_000);
+      await outage.start(3);
+    }
     // The leader's estimate is too high, because a restored database has no unused pages.
     Object.assign(outage.machines[3], { layout: { ...layout, stateBytes: layout.snapshotBytes } });
     await cluster.clock.advance(1_200);
