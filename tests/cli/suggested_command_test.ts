@@ -15,7 +15,7 @@ Deno.test("a suggested command starts raftfold as it is installed", () => {
     [{ moduleUrl: below("https://user:secret@example.com/r") }, "deno run -R https://example.com/r/effects/cli.ts"],
     [{ moduleUrl: bundleIn("/usr/lib"), cwd: "/app" }, "raftfold"],
     [{ moduleUrl: bundleIn("/my%20app"), cwd: "/my app/src" }, "npx raftfold"],
-    [{ moduleUrl: bundleIn("/home/.npm/_npx/1f"), cwd: "/app" }, "npx @raftfold/raftfold"],
+    [{ moduleUrl: bundleIn("/home/.npm/_npx/1f"), cwd: "/app" }, `npx @raftfold/raftfold@${VERSION}`],
     [{ moduleUrl: undefined }, "raftfold"],
     [{ ...JSR, executable: "/bin/kv" }, "/bin/kv"],
   ];

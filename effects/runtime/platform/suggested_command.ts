@@ -42,7 +42,7 @@ function programOf({ cwd, executable, moduleUrl }: Installation, permissions: st
 function npmProgramOf(moduleUrl: string, cwd: string | undefined): string {
   const project = /^file:\/\/(.*?\/)node_modules\//.exec(moduleUrl)?.[1];
   if (project === undefined) return "raftfold";
-  if (project.includes("/_npx/")) return "npx @raftfold/raftfold";
+  if (project.includes("/_npx/")) return `npx @raftfold/raftfold@${VERSION}`;
   return asDirectory(cwd)?.startsWith(decodedPath(project)) ? "npx raftfold" : "raftfold";
 }
 
