@@ -30,9 +30,12 @@ async function withWinston(lines: Lines, folder: string, format: "json" | "simpl
     format: winston.format.combine(winston.format.timestamp(), winston.format[format]()),
     transports: [new winston.transports.File({ filename: `${folder}/app.log`, maxsize: 8_000 })],
   });
-  await feed([...lines, "Stopped"], logger);
-  // winston reports its end before it has written everything.
-  await waitFor("the last line", () => textsIn(folder).some((text) => text.includes("Stopped")));
+  // winston can drop the lines that are buffered when it rotates, so each must be in a file before the next is logged.
+  const countLines = (): number => textsIn(folder).join("").split("\n").length - 1;
+  for (const [i, line] of ["Listening on port 80", ...lines].entries()) {
+    logger.info(line);
+    await waitFor(`line ${i + 1}`, () => countLines() > i);
+  }
   logger.close();
 }
 
