@@ -47,6 +47,15 @@ for (const [i, style] of STYLES.entries()) {
   });
 }
 
+landingTest("rerun awaits an input that makes the host write, although the recorded node wrote nothing", async () => {
+  // In this run, a crash loses an entry that the host keeps. So the host accepts appends that the recorded node rejected.
+  const log = await recordedRun(STYLES[3], 6, 200);
+  const appendsAfterGap = right(scanLog(log))
+    .filter(({ before, message }) => message.type === "Append" && message.prev.index > before.log.lastIndex);
+  assertGreater(appendsAfterGap.length, 0);
+  await rerun(log, hostThat(STYLES[3]));
+});
+
 releaseTest("rerun follows a host that waits briefly in real time", async () => {
   const log = await recordedRun("batches its writes", 1, 200);
   for (const delay of [() => setImmediate(), () => setTimeout(1)]) {

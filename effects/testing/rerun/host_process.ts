@@ -16,8 +16,8 @@ export class HostProcess {
   readonly queued: string[] = [];
   /** The keys of the inputs that the host has produced and stepped itself, and that the log has not reached yet. */
   readonly produced: string[] = [];
-  /** The key of the latest report that waits for a write, until the host steps it. */
-  awaitedReport: string | null = null;
+  /** The latest input. It is handled when the host's function has returned, and any promise of it has resolved. */
+  latestInput: { isHandled: boolean } = { isHandled: true };
   /** The messages that wait for a write since the host last stored anything. Null if no write is due. */
   #waiting: Set<string> | null = null;
   /** The messages that may have left. */
@@ -27,12 +27,10 @@ export class HostProcess {
     const key = keyOf(message);
     if (!remove(this.queued, key)) this.produced.push(key);
     if (message.type === "Tick") this.ticksStepped++;
-    if (key === this.awaitedReport) this.awaitedReport = null;
     for (const { sync, then } of outbox.filter((effect) => effect.type === "Persist")) {
       if (sync) this.#waiting ??= new Set();
       for (const one of then) {
-        if (isSelfAddressed(one)) this.awaitedReport = keyOf(one);
-        else (this.#waiting ?? this.#released).add(keyOf(one));
+        if (!isSelfAddressed(one)) (this.#waiting ?? this.#released).add(keyOf(one));
       }
     }
   }

@@ -58,6 +58,8 @@ export class NodeRun {
   #usesStore = false;
   #hearsPeers = false;
   #process = new HostProcess();
+  /** The key of the latest report that the recorded node waits for, until the log has it. */
+  #awaitedReport: string | null = null;
 
   constructor(readonly steps: readonly ScannedStep[], readonly trial: Trial) {}
 
@@ -101,8 +103,20 @@ export class NodeRun {
       if (isFromPeer(message) && !hasObjection(outbox)) this.#accepted.add(key);
       await this.#give(message);
     }
+    // The real caller may await each input. Only a report that the log still lacks shows that the next input came during
+    // a write. The host's own writes show nothing: it can write where the recorded node did not.
+    this.#noteAwaitedReport(key, outbox);
+    if (!this.trial.hasMistake && this.#awaitedReport === null) {
+      await this.#finishDelays(() => !process.latestInput.isHandled);
+    }
     // A fixed host must not seem to hang where the log lacks a report.
     await this.#finishDelays(() => process.ticksGiven - delays[0].tick > before.options.electionTick);
+  }
+
+  #noteAwaitedReport(steppedKey: string, outbox: Outbox): void {
+    if (steppedKey === this.#awaitedReport) this.#awaitedReport = null;
+    const report = outbox.flatMap((effect) => effect.type === "Persist" ? effect.then : []).findLast(isSelfAddressed);
+    if (report !== undefined) this.#awaitedReport = keyOf(report);
   }
 
   async #give(message: Message): Promise<void> {
@@ -111,13 +125,12 @@ export class NodeRun {
     if (process.delays.length === 0 && !this.trial.pace.usesRealTime) process.queued.length = 0;
     process.queued.push(keyOf(message));
     if (message.type === "Tick") process.ticksGiven++;
-    let isHandled = false;
+    const input = { isHandled: false };
+    process.latestInput = input;
     await this.#call(async () => {
       await process.give?.(message);
-      isHandled = true;
+      input.isHandled = true;
     });
-    // The real caller may await each input. Only a report can show that the next one came during the write.
-    if (!this.trial.hasMistake) await this.#finishDelays(() => !isHandled && process.awaitedReport === null);
   }
 
   async #waitUntil(isDone: () => boolean): Promise<void> {
@@ -146,6 +159,7 @@ export class NodeRun {
 
   async #restart(): Promise<void> {
     this.#process.hasCrashed = true;
+    this.#awaitedReport = null;
     const process = this.#process = new HostProcess();
     const hasEnded = (): boolean => process.give !== null || this.#errors.length > 0;
     await this.#call(async () => {
