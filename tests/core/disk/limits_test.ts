@@ -10,6 +10,8 @@ import {
   declinesSnapshots,
   discardsState,
   fileFits,
+  isStranded,
+  type MemberProgress,
   missingRoom,
   neededWithoutSnapshot,
   retryDelayMs,
@@ -175,6 +177,23 @@ describe("The limits of a disk", () => {
 
 Deno.test("the wait for another attempt at a snapshot doubles from a minute to an hour", () => {
   assertEquals([0, 1, 5, 6, 10_000].map((retries) => retryDelayMs(retries) / 60_000), [1, 2, 32, 60, 60]);
+});
+
+Deno.test("a member is stranded only if it needs a snapshot, and has no room for it", () => {
+  const stranded = { applied: 9, match: 9, hasDeclined: true, waitsForRoom: false, space: volume(5_000) };
+  const rows: readonly (readonly [changes: Partial<MemberProgress>, isStranded: boolean])[] = [
+    [{}, true],
+    [{ applied: 10 }, false],
+    [{ match: 10 }, false],
+    [{ hasDeclined: false }, false],
+    [{ space: volume(9_000) }, false],
+    [{ space: undefined }, false],
+    [{ waitsForRoom: true, match: 10, hasDeclined: false, space: undefined }, true],
+    [{ waitsForRoom: true, applied: 10 }, false],
+  ];
+  for (const [changes, expected] of rows) {
+    assertEquals(isStranded({ ...stranded, ...changes }, 10, 5_000), expected, JSON.stringify(changes));
+  }
 });
 
 Deno.test("a volume at a quota counts as empty only if its free space hides the quota", () => {

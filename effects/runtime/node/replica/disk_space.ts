@@ -31,12 +31,12 @@ import {
   takesEntries,
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
-import { promptMs } from "../../../../core/leadership/contact.ts";
-import type { Append } from "../../../../core/message.ts";
+import type { Append, InstallSnapshot } from "../../../../core/message.ts";
 import { isUnlinked } from "../../disk/unlinked.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
+import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
 import { borrowedBytes, neededSpaceAlarm, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
@@ -63,8 +63,8 @@ export class DiskWatch {
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
   readonly #parts: DiskWatchParts;
-  /** The peers whose last snapshot transfer has failed, each with the time at which the next began, if it has. */
-  readonly #failedOffers = new Map<NodeId, number | null>();
+  /** The peers whose last snapshot transfer has failed, each with the message of the next, if it has begun. */
+  readonly #failedOffers = new Map<NodeId, InstallSnapshot | null>();
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
   #assessed: DiskObservation | undefined;
@@ -228,8 +228,8 @@ export class DiskWatch {
   }
 
   /** Call when the transfer of a snapshot to a peer begins. */
-  snapshotOffered(id: NodeId): void {
-    if (this.#failedOffers.has(id)) this.#failedOffers.set(id, this.#parts.clock.now());
+  snapshotOffered(message: InstallSnapshot): void {
+    if (this.#failedOffers.has(message.to)) this.#failedOffers.set(message.to, message);
   }
 
   /** Call when it has ended. */
@@ -240,15 +240,13 @@ export class DiskWatch {
 
   /** Whether this node leads, and a peer has no room for the snapshot that it needs. */
   isStranded(id: NodeId): boolean {
-    const { clock, engine: { node }, probes } = this.#parts;
+    const { engine: { node }, probes } = this.#parts;
     const [position, report] = [positionOf(node.configuration, id), probes.lastReportOf(id)];
     if (node.role !== "leader" || position < 0 || report === undefined) return false;
     const { applied, disk: space, waitsForRoom = false } = report;
     const { match } = node.own.progress[position];
-    const retriedAt = this.#failedOffers.get(id);
-    // A peer declines within one round trip, so it has accepted a transfer that lasts longer.
-    const hasAccepted = retriedAt === undefined ||
-      (retriedAt !== null && clock.now() - retriedAt > promptMs(probes.timing));
+    const retry = this.#failedOffers.get(id);
+    const hasAccepted = retry === undefined || (retry !== null && !UNACCEPTED_OFFERS.has(retry));
     const hasDeclined = !hasAccepted || this.declinesSnapshots(id);
     return isStranded({ applied, hasDeclined, match, space, waitsForRoom }, node.log.snapshot.index, this.#stateBytes);
   }

@@ -261,18 +261,18 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     this.#sending.set(peer, snapshot);
     this.holds.begin(peer, snapshot.index);
-    this.#parts.disk.snapshotOffered(peer);
+    this.#parts.disk.snapshotOffered(message);
     const began = clock.now();
     const arrived = await open.sendSnapshot(message, file.value, signal);
     const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
     file.value.close();
+    this.#parts.disk.snapshotSent(peer, arrived);
     // The receiver verifies the file, so a failed transfer may mean that it is corrupt.
     if (!arrived && stream === null) await this.scrub();
     if (!arrived && stream !== null) this.#streamAt = clock.now() + NO_ROOM_DELAY_MS;
     this.#sending.delete(peer);
     if (!arrived) this.holds.end(peer);
     if (signal.aborted) return;
-    this.#parts.disk.snapshotSent(peer, arrived);
     if (arrived) this.counters.snapshotsSent++;
     else this.counters.snapshotsFailed++;
     logger.log("info", "A snapshot was sent", { to: peer, index: snapshot.index, arrived, bytes, ms });

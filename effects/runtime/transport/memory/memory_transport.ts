@@ -13,6 +13,7 @@ import { Counters, PerPeerQueue, Reachability } from "../peer_state.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
 import type { LocalNode, OpenTransport, PeerCounters, TransportHandler, WhyUnsent } from "../transport.ts";
+import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
 import { type InboundLink, MemoryLink, type MemoryPeer, type NetworkInternals } from "./memory_link.ts";
 
 export interface MemoryMember {
@@ -94,6 +95,7 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
 
   /** Sends a snapshot, in simulated time. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
+    UNACCEPTED_OFFERS.add(message);
     const link = this.#links.get(message.to);
     if (link === undefined) return Promise.resolve(false);
     const both = AbortSignal.any([signal, this.#closing.signal]);
@@ -207,6 +209,7 @@ async function send(network: NetworkInternals, transfer: SnapshotTransfer, signa
   const accepted = attempt(() => target.handler.offerSnapshot(from.id, received, file.size));
   if (accepted === null) return { type: "Broken", offset: -1 };
   if (E.isLeft(accepted)) return { type: "Declined" };
+  UNACCEPTED_OFFERS.delete(message);
   const receiver = accepted.right;
   const { offset } = receiver;
   if (!await stream(network, transfer, { target, receiver }, signal)) {

@@ -13,6 +13,7 @@ import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import { formatAddress, type HostAndPort, isLoopback, isWildcard } from "../address.ts";
 import { PerPeerQueue } from "../peer_state.ts";
 import type { CertificateValidity, OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
+import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
 import { AcceptedConnections } from "./accepted_connections.ts";
 import { probe } from "./dialed_connection.ts";
 import type { Introduction } from "./handshake.ts";
@@ -90,6 +91,7 @@ export class OpenTcpTransport implements OpenTransport {
 
   /** Each snapshot gets its own connection, and a peer receives one snapshot at a time. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
+    UNACCEPTED_OFFERS.add(message);
     return withAnySignal(
       [signal, this.#closing.signal],
       (both) => this.#snapshotQueue.run(message.to, () => this.#sendSnapshotNow(message, file, both)),

@@ -5,6 +5,7 @@ import type { InstallSnapshot } from "../../../../core/message.ts";
 import { wait } from "../../clock/clock.ts";
 import { reasonOf } from "../../problem.ts";
 import type { SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
+import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
 import { type Connection, type ConnectionService, Keepalive } from "./connection.ts";
 import { Backoff, DialedConnection, type DialTarget } from "./dialed_connection.ts";
 import type { Chunk, Offer, Packet } from "./packet.ts";
@@ -130,6 +131,7 @@ class Attempt implements ConnectionService {
       return connection.violate(`The peer asked to resume at offset ${offset} of a ${size}-byte snapshot.`);
     }
     this.#offset = offset;
+    UNACCEPTED_OFFERS.delete(this.#transfer.message);
     this.#stream(connection).catch((error) => this.#disconnect(reasonOf(error)));
   }
 

@@ -200,6 +200,19 @@ for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load"
   });
 }
 
+Deno.test("a slow link does not make a follower that declines its snapshot count for the quorum of a change", async () => {
+  // The change arrives at different moments of an offer.
+  for (const waitMs of [8_000, 8_370, 8_710, 9_130]) {
+    await using outage = new Outage(0.56, 1, false);
+    const { cluster } = outage;
+    await outage.begin();
+    cluster.network.set({ minDelayMs: 250, maxDelayMs: 250 }, { from: 1, to: 3 });
+    await cluster.clock.advance(waitMs);
+    const error = left(await cluster.waitFor(cluster.node(1).changeMembers({ remove: [2] })));
+    assertMatch(JSON.stringify(error), /InvalidChange.*no room for the snapshot/, `after ${waitMs} ms`);
+  }
+});
+
 for (const phase of ["receives", "resumes", "loads"]) {
   Deno.test(`a follower counts for the quorum of a change while it ${phase} a snapshot that fits`, async () => {
     await using outage = new Outage(0.5, 4, false);
