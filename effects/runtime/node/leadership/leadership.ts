@@ -130,7 +130,10 @@ export class Leadership {
     const timeoutMs = deadlineOf(clock, options, settings.requestTimeoutMs) - clock.now();
     const decide = (polled: Poll): Option<TransferVerdict> =>
       decideTransfer(request, { ...polled, timeoutMs }, this.#view());
-    return transfers.transferAfter(request, reason, options, (options) => poll(this.#parts, targets, options, decide));
+    // `decideTransfer` gives up after an election timeout, so the poll needs no timeout of its own.
+    const pollTargets = (signal: AbortSignal): Promise<Option<TransferVerdict>> =>
+      poll(this.#parts, targets, { signal, timeoutMs: Infinity }, decide);
+    return transfers.transferAfter(request, reason, options, pollTargets);
   }
 
   /** The options with which this node waits for a transfer that it forwards to the leader. */

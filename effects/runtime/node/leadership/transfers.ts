@@ -63,15 +63,15 @@ export class Transfers {
 
   /**
    * Starts a transfer once `poll` allows it. Until then, other requests repeat or replace it as they would in the reducer.
-   * As with a started transfer, an abort or a short timeout ends only the caller's wait.
+   * As with a started transfer, an abort or a timeout ends only the caller's wait.
    */
   async transferAfter(
     request: RequestedTransfer,
     reason: string,
     options: RequestOptions,
-    poll: (options: RequestOptions) => Promise<Option<TransferVerdict>>,
+    poll: (signal: AbortSignal) => Promise<Option<TransferVerdict>>,
   ): Promise<Either<ProposeError, NodeId>> {
-    const { clock, requests, settings, signal } = this.#parts;
+    const { clock, requests, signal } = this.#parts;
     if (signal.aborted) return E.left(requests.rejected("Aborted"));
     if (this.#polling !== undefined && isSame(this.#polling.request, request)) {
       return E.left(requests.rejected("AlreadyTransferring"));
@@ -81,13 +81,11 @@ export class Transfers {
     this.#replacePolling();
     const { ended } = this.#polling = { request, waiter, ended: new AbortController() };
     const startedAt = clock.now();
-    const timeoutMs = Math.max(waiter.deadline - startedAt, settings.requestTimeoutMs);
-    const polled = poll({ signal: ended.signal, timeoutMs }).then((verdict) => {
-      if (ended.signal.aborted || signal.aborted) return;
+    const polled = poll(ended.signal).then((verdict) => {
+      if (O.isNone(verdict) || ended.signal.aborted || signal.aborted) return;
       this.#polling = undefined;
       transfer.pollMs = clock.now() - startedAt;
-      if (O.isNone(verdict)) waiter.reject({ type: "Timeout" });
-      else if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
+      if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
       else this.#start(ticket, request.to, verdict.value.among);
     });
     await Promise.race([polled, waiter.answered]);

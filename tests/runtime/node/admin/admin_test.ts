@@ -43,7 +43,7 @@ for (const asked of [1, 2]) {
 }
 
 clusterTest(
-  "a transfer to a silent voter never starts once it has timed out or was replaced",
+  "a transfer to a silent voter never starts after an election timeout, or once it was replaced",
   LONG,
   async (cluster) => {
     const leader = cluster.node(1);
@@ -54,6 +54,7 @@ clusterTest(
       if (end === "replacement") void leader.transferLeadership(1);
       const error = left(await cluster.waitFor(outcome));
       assertObjectMatch(error, end === "replacement" ? { reason: "TransferReplaced" } : { type: "Timeout" });
+      if (end === "timeout") await cluster.clock.advance(25_000);
       cluster.network.healAll();
       await cluster.clock.advance(3_000);
       assertEquals(leader.status().role, "leader", end);
@@ -80,6 +81,22 @@ clusterTest("a transfer starts although its caller keeps giving up and asking ag
   }
   assertEquals(cluster.node(3).status().role, "leader");
 });
+
+// In 0.11.0, a transfer lasted for an election timeout, whatever the timeouts of its callers were.
+for (const [asked, repeats] of [[1, 0], [1, 1], [2, 0], [2, 1]]) {
+  const name = `a transfer outlasts its timeout, if node ${asked} is asked ${repeats === 0 ? "once" : "twice"}`;
+  clusterTest(name, LONG, async (cluster) => {
+    const transfer = async () => left(await cluster.waitFor(cluster.node(asked).transferLeadership(3)));
+    await cluster.stop(3);
+    assertEquals((await transfer()).type, asked === 1 ? "Timeout" : "Unknown");
+    if (repeats > 0) assertObjectMatch(await transfer(), { reason: "AlreadyTransferring" });
+    await cluster.clock.advance(11_000);
+    await assertServes(cluster, 2);
+    await cluster.start(3, LONG);
+    await cluster.clock.advance(5_000);
+    assertEquals(cluster.node(3).status().role, "leader");
+  });
+}
 
 // Each timeout is enough for the transfer, as it was in 0.11.0, but not for a poll as well.
 for (const [asked, timeoutMs] of [[1, 500], [2, 700]]) {
