@@ -56,6 +56,16 @@ landingTest("rerun awaits an input that makes the host write, although the recor
   await rerun(log, hostThat(STYLES[3]));
 });
 
+releaseTest("rerun says that it has overlapped inputs, and passes the host once they are queued", async () => {
+  const log = await recordedRun("queues its writes", 1, 200);
+  await assertRejects(() => rerun(log, hostThat(STYLES[3])), Error, "queue the inputs");
+  await rerun(log, async (given) => {
+    const give = await hostThat(STYLES[3])(given);
+    let tail: Promise<unknown> = Promise.resolve();
+    return (input) => tail = tail.then(() => give(input));
+  });
+});
+
 releaseTest("rerun follows a host that waits briefly in real time", async () => {
   const log = await recordedRun("batches its writes", 1, 200);
   for (const delay of [() => setImmediate(), () => setTimeout(1)]) {

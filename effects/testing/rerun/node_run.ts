@@ -39,6 +39,10 @@ const MAX_DELAYS = 100_000;
 
 const USE_DELAY = "Replace its timers and its I/O by delay() and store.";
 
+/** A log does not show whether an input came during the write of a vote. If it has a mistake, that may be the cause. */
+const QUEUE_INPUTS = "The host was given an input before it had handled the previous one. " +
+  "If its real caller awaits each input, queue the inputs in the function that start returns.";
+
 export function hostHintsIn({ hints }: Findings): readonly HostHint[] {
   return hints.filter(isHostHint);
 }
@@ -57,6 +61,7 @@ export class NodeRun {
   #needsStore = false;
   #usesStore = false;
   #hearsPeers = false;
+  #hasOverlappedInputs = false;
   #process = new HostProcess();
   /** The key of the latest report that the recorded node waits for, until the log has it. */
   #awaitedReport: string | null = null;
@@ -125,6 +130,7 @@ export class NodeRun {
     if (process.delays.length === 0 && !this.trial.pace.usesRealTime) process.queued.length = 0;
     process.queued.push(keyOf(message));
     if (message.type === "Tick") process.ticksGiven++;
+    this.#hasOverlappedInputs ||= !process.latestInput.isHandled;
     const input = { isHandled: false };
     process.latestInput = input;
     await this.#call(async () => {
@@ -259,7 +265,7 @@ export class NodeRun {
     if (this.#needsStore && this.#store.size === 0) {
       throw this.#undrivable(`it never calls store.set, so its writes cannot be seen. ${USE_DELAY}`);
     }
-    if (breach !== null) throw new Error(breach);
+    if (breach !== null) throw new Error(this.#hasOverlappedInputs ? `${breach} ${QUEUE_INPUTS}` : breach);
     throw this.#undrivable(`it does not pass a Tick to the given step. Call that step for each input. ${USE_DELAY}`);
   }
 
