@@ -16,6 +16,7 @@ const PARTIAL_ENTRIES = {
   core: ["./core"],
   client: ["./client"],
   host: ["./host"],
+  file: ["./host/file"],
   worker: ["./kv/worker"],
   portable: ["./history", "./invariants", "./log", "./recording", "./testing"], // they need no `node:` module
   tools: ["./debugger", "./explore"],

@@ -7,6 +7,7 @@ import * as effects from "@raftfold/raftfold/effects";
 import * as explore from "@raftfold/raftfold/explore";
 import * as history from "@raftfold/raftfold/history";
 import * as host from "@raftfold/raftfold/host";
+import * as hostFile from "@raftfold/raftfold/host/file";
 import * as invariants from "@raftfold/raftfold/invariants";
 import * as kv from "@raftfold/raftfold/kv";
 import * as log from "@raftfold/raftfold/log";
@@ -23,6 +24,7 @@ const modules = {
   explore,
   history,
   host,
+  hostFile,
   invariants,
   kv,
   log,
@@ -34,6 +36,6 @@ const modules = {
 
 /** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
-  ...{ client: {}, core: {}, effects: {}, explore: {}, history: {}, host: {}, invariants: {} },
+  ...{ client: {}, core: {}, effects: {}, explore: {}, history: {}, host: {}, hostFile: {}, invariants: {} },
   ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {} },
 };

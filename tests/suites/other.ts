@@ -22,6 +22,8 @@ import "../host/example_browser_test.ts";
 import "../host/example_processes_test.ts";
 import "../host/example_replay_test.ts";
 import "../host/example_server_test.ts";
+import "../host/file/faults_test.ts";
+import "../host/file/files_test.ts";
 import "../host/fold_persists_test.ts";
 import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";

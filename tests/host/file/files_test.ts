@@ -1,0 +1,99 @@
+// `openFileStorage` on real files, also together with the copies of the example's former storage.
+import { assertEquals, assertGreater, assertRejects } from "@std/assert";
+import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { crc32 } from "node:zlib";
+import { openFileStorage } from "../../../effects/host/file/mod.ts";
+import type { HostWrite } from "../../../effects/host/mod.ts";
+import { tempDirectory } from "../../support/directory.ts";
+import { testsThatNeed } from "../../support/permissions.ts";
+import { releaseTest } from "../../support/tiers.ts";
+import { openFile as openCopy } from "./copied_storage.ts";
+import { append, snapshot, vote } from "./writes.ts";
+
+const test = testsThatNeed("read", "write");
+
+/** Opens an existing file, makes the writes, and returns what was stored before them. */
+async function reopen(path: string, writes: readonly HostWrite[] = [], open = openFileStorage): Promise<unknown[]> {
+  const storage = await open(path, { isNew: false });
+  try {
+    const found = await storage.read();
+    for (const write of writes) await storage.write(write);
+    return [...found];
+  } finally {
+    await storage.close?.();
+  }
+}
+
+async function newFile(open = openFileStorage): Promise<string> {
+  const path = `${tempDirectory()}/node.jsonl`;
+  await (await open(path, { isNew: true })).close?.();
+  return path;
+}
+
+test("a line is the JSON of its write, after the CRC-32 of the rest", async () => {
+  const path = await newFile();
+  await reopen(path, [append(1, "é")]);
+  const rest = JSON.stringify(append(1, "é")).slice(1);
+  assertEquals(readFileSync(path, "utf8"), `\n{"lineCrc32":"${crc32(rest).toString(16).padStart(8, "0")}",${rest}\n`);
+});
+
+test("the storage and a copy from 0.12.0 continue each other's files", async () => {
+  const path = await newFile(openCopy);
+  await reopen(path, [vote(1)], openCopy);
+  appendFileSync(path, '{"hardState":{"te');
+  assertEquals(await reopen(path, [vote(2)]), [vote(1)]);
+  const seenByCopy = await reopen(path, [vote(3)], openCopy) as HostWrite[];
+  assertEquals(seenByCopy.map(({ hardState }) => hardState.term), [1, 2]);
+  assertEquals(await reopen(path, [snapshot(1, "new")]), [vote(1), vote(2), vote(3)]);
+  assertEquals((await reopen(path, [snapshot(2, "old")], openCopy)).length, 1);
+  assertEquals(await reopen(path), [snapshot(2, "old")]);
+  assertEquals(await reopen(await newFile(), [], openCopy), []);
+});
+
+test("a second storage is refused until the first is closed, and the lock file stays", async () => {
+  const directory = tempDirectory();
+  const path = `${directory}/node`;
+  const first = await openFileStorage(path, { isNew: true });
+  await first.write(snapshot(1, "replaces the file, but not the lock"));
+  await assertRejects(() => reopen(path), Error, `${path} is in use`);
+  await first.close?.();
+  assertEquals((await reopen(path)).length, 1);
+  assertEquals(readdirSync(directory).sort(), ["node", "node.lock"]);
+});
+
+test("wrong arguments are refused, and create no file", async () => {
+  const directory = tempDirectory();
+  writeFileSync(`${directory}/old`, "\n");
+  const refusals: readonly (readonly [path: unknown, options: unknown, message: string])[] = [
+    [`${directory}/old`, { isNew: true }, "exists, so this node is not new"],
+    [`${directory}/lost`, { isNew: false }, "If its file is lost, it needs a new id"],
+    [`${directory}/absent/node`, { isNew: true }, "Create it first"],
+    [`${directory}/node`, undefined, "The options must be an object"],
+    [`${directory}/node`, { isNew: "false" }, "isNew must be true at a node's first start"],
+    [`${directory}/node`, { isNew: true, lock: false }, 'Unknown option "lock"'],
+    ["", { isNew: true }, "The path must be"],
+  ];
+  for (const [path, options, message] of refusals) {
+    await assertRejects(() => openFileStorage(path as string, options as { isNew: boolean }), Error, message);
+  }
+  assertEquals(readdirSync(directory), ["old"]);
+  await assertRejects(() => reopen(`${directory}/old`, [{} as HostWrite]), TypeError, "A write must be a HostWrite");
+  assertEquals(await reopen(`${directory}/old`), []);
+});
+
+test("lines may be longer than the parts in which they are read and written", async () => {
+  const path = await newFile();
+  const writes = [snapshot(1, "€".repeat(3_000_000)), vote(2), append(2, "x".repeat(1_100_000)), vote(3)];
+  await reopen(path, writes);
+  appendFileSync(path, "y".repeat(1_100_000));
+  assertEquals(await reopen(path), writes);
+});
+
+releaseTest("a file may exceed 512 MiB", async () => {
+  const path = await newFile();
+  const data = "x".repeat(20_000_000);
+  await reopen(path, Array.from({ length: 28 }, (_, i) => append(i + 1, data)));
+  assertGreater(statSync(path).size, 2 ** 29);
+  const found = await reopen(path) as HostWrite[];
+  assertEquals(found.filter(({ entries }, i) => entries[0].index === i + 1 && entries[0].data === data).length, 28);
+});
