@@ -1,11 +1,13 @@
 // `checkStorage` passes the example's storages, and catches the mistakes that are planted in them.
-import { assert, assertEquals, assertLessOrEqual, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertLessOrEqual, assertMatch, assertRejects } from "@std/assert";
+import { fileURLToPath } from "node:url";
 import { openFile } from "../../docs/examples/host/file_storage.ts";
 import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
 import { checkStorage, type HostStorage, type HostWrite, memoryHostStorage, Persist } from "../../effects/host/mod.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
-import { landingTest } from "../support/tiers.ts";
+import { runDeno } from "../support/process.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 
 type Open = Parameters<typeof checkStorage>[0];
@@ -92,6 +94,7 @@ landingTest("checkStorage explains a storage that is used wrongly", async () => 
   const locked: Open = (_, { isNew }) => isNew ? memoryHostStorage() : new Promise(() => {});
   await assertRejects(() => checkStorage(locked, { timeoutMs: 1 }), Error, "release it in close");
   await assertRejects(() => checkStorage(locked, { sequences: 0 }), TypeError, "sequences must be");
+  await assertRejects(() => checkStorage(locked, { large: "yes" as never }), TypeError, "large must be");
 });
 
 /** Keeps every write in numbered segments, and reads segment 10 before segment 2. */
@@ -121,4 +124,47 @@ landingTest("checkStorage briefly reports a mistake that needs many writes or ma
       assertLessOrEqual(message.split("\n").length, 24, message);
     }
   }
+});
+
+/** A storage that refuses a write if `isTooLarge` holds for it and the number of stored writes. */
+function limited(isTooLarge: (write: HostWrite, storedWrites: number) => boolean): Open {
+  return inMemory(({ read, write }) => ({
+    read,
+    async write(one) {
+      if (isTooLarge(one, (await read()).length)) throw new Error("too large");
+      await write(one);
+    },
+  }));
+}
+
+const LIMITS: Record<string, readonly [open: Open, lastStep: RegExp]> = {
+  "the size of entries": [limited(({ entries }) => JSON.stringify(entries).length > 900_000), /entries.*\(3\.\d MB\)/],
+  "the size of a snapshot": [
+    limited(({ snapshot }) => JSON.stringify(snapshot).length > 900_000),
+    /snapshot.*\(3\.0 MB\)/,
+  ],
+  "deletions": [limited(({ snapshot }, stored) => snapshot !== null && stored > 1_000), /1\d{3}\. write .* a snapshot/],
+};
+
+for (const [name, [open, lastStep]] of Object.entries(LIMITS)) {
+  landingTest(`only with large does checkStorage find a limit on ${name}`, async () => {
+    assertEquals(await checkStorage(open, { sequences: 1 }), undefined);
+    const { message } = await assertRejects(
+      () => checkStorage(open, { sequences: 1, large: true }),
+      Error,
+      "too large",
+    );
+    assertMatch(message.split("\n").at(-2)!, lastStep);
+    assertLessOrEqual(message.split("\n").length, 14, message);
+  });
+}
+
+releaseTest("on Deno KV, one transaction for each write is too small, and parts with a pointer are not", async () => {
+  const program = fileURLToPath(new URL("deno_kv_program.ts", import.meta.url));
+  const { stderr, stdout } = await runDeno(["run", "-qRW", "--unstable-kv", program, `${tempDirectory()}/kv`]);
+  assertEquals(stderr, "");
+  const { inOneTransaction, partsThenPointer } = JSON.parse(stdout);
+  assertEquals(partsThenPointer, { usual: "passes", large: "passes", host: 2_000_000 });
+  assertEquals(inOneTransaction.usual, "passes");
+  for (const failure of [inOneTransaction.large, inOneTransaction.host]) assertMatch(failure, /too large/);
 });

@@ -13,11 +13,13 @@ import {
   drawActions,
   drawLongSequence,
   FIRST_VOTERS,
+  largeSequences,
   type Operation,
   operationsOf,
 } from "./sequences.ts";
 import { encodeWrite, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
 
+const OPTION_NAMES = ["seed", "sequences", "timeoutMs", "large"];
 const ACTIONS_PER_SEQUENCE = 30;
 const MAX_SHRINK_ATTEMPTS = 60;
 /** An attempt repeats real writes, so a long sequence gets fewer attempts. */
@@ -46,7 +48,7 @@ class StorageTimeout extends Error {}
  * import { checkStorage, type HostStorage, memoryHostStorage } from "@raftfold/raftfold/host";
  *
  * const storages: Record<string, HostStorage> = {};
- * await checkStorage((name) => storages[name] ??= memoryHostStorage());
+ * await checkStorage((name) => storages[name] ??= memoryHostStorage(), { large: true });
  * ```
  *
  * It always closes a storage before it reopens it. It therefore cannot see a missing fsync, a write that is not atomic,
@@ -56,17 +58,24 @@ class StorageTimeout extends Error {}
  * Nothing is deleted, so use a temporary directory or database.
  * @param options `seed` selects the random sequences (default: 1), `sequences` is their number (default: 8), and
  * `timeoutMs` limits each call of the storage (default: 30,000). Two more sequences are each as long as all the random
- * ones together, so raise `sequences` to fill large segments or pages.
+ * ones together, so raise `sequences` to fill large segments or pages. `large` adds writes of 3 MB and a snapshot that
+ * replaces 1,100 writes, as a host with default options makes them (default: false).
  */
 export async function checkStorage(
   open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
-  options: { readonly seed?: number; readonly sequences?: number; readonly timeoutMs?: number } = {},
+  options: {
+    readonly seed?: number;
+    readonly sequences?: number;
+    readonly timeoutMs?: number;
+    readonly large?: boolean;
+  } = {},
 ): Promise<void> {
-  const { seed = 1, sequences = 8, timeoutMs = 30_000 } = definedOptions(options, ["seed", "sequences", "timeoutMs"]);
+  const { large = false, seed = 1, sequences = 8, timeoutMs = 30_000 } = definedOptions(options, OPTION_NAMES);
   if (typeof open !== "function") refuse("The first argument", "a function that opens a named storage", open);
   if (!Number.isSafeInteger(seed)) refuse("seed", "an integer", seed);
   if (!Number.isSafeInteger(sequences) || sequences < 1) refuse("sequences", "a positive integer", sequences);
   if (!(timeoutMs > 0)) refuse("timeoutMs", "a positive number", timeoutMs);
+  if (typeof large !== "boolean") refuse("large", "true or false", large);
 
   const attempt = (actions: readonly Action[]): Promise<Failure | null> => {
     const name = `check_${randomName(systemRandom)}`;
@@ -77,7 +86,7 @@ export async function checkStorage(
   const long = [false, true].map((hasSnapshots) =>
     drawLongSequence(random, sequences * ACTIONS_PER_SEQUENCE, hasSnapshots)
   );
-  for (const actions of [[], ...basicSequences(), ...drawn, ...long]) {
+  for (const actions of [[], ...basicSequences(), ...drawn, ...long, ...large ? largeSequences() : []]) {
     const failure = await attempt(actions);
     if (failure !== null) throw report(await shrink(actions, failure, attempt));
   }
@@ -205,10 +214,7 @@ function asOneWrite({ hardState: stored, log, snapshot }: Durable): HostWrite {
 }
 
 function report({ cause, operations, problem }: Failure): Error {
-  const steps = operations.map((one) =>
-    one === "reopen" ? "close, reopen and read" : `write ${describeWrite(encodeWrite(one, OWNER))}`
-  );
-  const lines = ["create and read", ...steps].map((step, i) => `  ${i + 1}. ${step}`);
+  const lines = ["create and read", ...operations.map(describeOperation)].map((step, i) => `  ${i + 1}. ${step}`);
   if (lines.length > MAX_REPORTED_STEPS) {
     const omitted = lines.length - 2 * STEPS_AROUND_OMISSION;
     lines.splice(STEPS_AROUND_OMISSION, omitted, `  … ${omitted} more steps`);
@@ -217,6 +223,13 @@ function report({ cause, operations, problem }: Failure): Error {
     ["The storage fails this sequence:", ...lines, problem].join("\n"),
     cause === undefined ? {} : { cause },
   );
+}
+
+function describeOperation(operation: Operation): string {
+  if (operation === "reopen") return "close, reopen and read";
+  const write = encodeWrite(operation, OWNER);
+  const megabytes = new TextEncoder().encode(JSON.stringify(write)).length / 1e6;
+  return `write ${describeWrite(write)}${megabytes >= 1 ? ` (${megabytes.toFixed(1)} MB)` : ""}`;
 }
 
 function contrast(problem: string, expected: string, got: string): string {

@@ -36,11 +36,12 @@ const TEXTS = ["", "007", "null", '{"base64": "AA=="}', ' it\'s "a\\b",\r\n\tcaf
 const VARIANTS = TEXTS.length + 5;
 /** The variant whose data exceeds a 64 KiB buffer or column. */
 const LARGE = -1;
+/** The variant whose data has 3 MB. */
+const HUGE = -2;
 const LONG_SEQUENCE_REOPENS = 5;
 
 /** Every check includes these, so that the usual mistakes are found with any seed. Each action is followed by a reopen. */
 export function basicSequences(): readonly (readonly Action[])[] {
-  const action = (kind: Action["kind"], count = 1, variant = 0): Action => ({ kind, count, variant });
   return [
     [action("term"), action("vote"), action("term"), action("append", 3), action("commit"), action("replace", 2)],
     [action("append", 3), action("shorten", 2), action("append", VARIANTS, 1), action("commit", 2), action("compact")],
@@ -48,6 +49,22 @@ export function basicSequences(): readonly (readonly Action[])[] {
     [action("append", 2), action("commit", 2), action("compact", 1, 4), action("append"), action("replace")],
     [action("append", 1, LARGE), action("snapshot", 1, LARGE), action("append", 1_100)],
   ].map((actions) => actions.flatMap((one) => [one, action("reopen")]));
+}
+
+/**
+ * A host with default options soon exceeds what some stores take in one transaction, such as 1 MB or 1,000 changes. These
+ * sequences write 3 MB of entries at once, a snapshot of 3 MB, and a snapshot that replaces 1,100 writes.
+ */
+export function largeSequences(): readonly (readonly Action[])[] {
+  const manyWrites = Array.from({ length: 1_100 }, () => action("append"));
+  return [
+    [action("append", 15, LARGE), action("reopen"), action("snapshot", 1, HUGE), action("append")],
+    [...manyWrites, action("commit", manyWrites.length), action("compact"), action("append")],
+  ];
+}
+
+function action(kind: Action["kind"], count = 1, variant = 0): Action {
+  return { kind, count, variant };
 }
 
 /** Without snapshots, a storage of appended records collects many of them. */
@@ -144,6 +161,6 @@ function snapshotAt(last: EntryId, variant: number): Snapshot {
 
 function dataOf({ index, term }: EntryId, variant: number): Bytes {
   if (variant === 1) return Uint8Array.of(0, 0xff, 0x0a, 0x80, index, term);
-  const text = variant === LARGE ? "€".repeat(70_000) : TEXTS[variant - 4] ?? `data ${index}/${term}`;
-  return new TextEncoder().encode(text);
+  if (variant < 0) return new TextEncoder().encode("€".repeat(variant === HUGE ? 1_000_000 : 70_000));
+  return new TextEncoder().encode(TEXTS[variant - 4] ?? `data ${index}/${term}`);
 }

@@ -5,7 +5,10 @@ import { checkStorage, startHost } from "../../../effects/host/mod.ts";
 
 const [directory, mode] = process.argv.slice(2);
 if (mode === "check") {
-  await checkStorage((name, options) => openFileStorage(`${directory}/${name}`, options), { sequences: 1 });
+  await checkStorage((name, options) => openFileStorage(`${directory}/${name}`, options), {
+    sequences: 1,
+    large: true,
+  });
   console.log("passes");
 } else {
   const storage = await openFileStorage(`${directory}/node.jsonl`, { isNew: mode === "new" });
