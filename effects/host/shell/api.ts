@@ -100,8 +100,13 @@ export interface HostFailure {
   readonly cause?: unknown;
 }
 
-/** A running host. Its requests never reject, and only the leader proposes, reads, changes members and transfers. */
-export interface RunningHost<State = undefined, Command = never, Reply = never> {
+/**
+ * A running host. Its requests never reject, and only the leader proposes, reads, changes members and transfers.
+ * `await using` calls `close`.
+ */
+export interface RunningHost<State = undefined, Command = never, Reply = never> extends
+  // A project with the target ES2022 cannot compile the name `Symbol.asyncDispose`, so the key is conditional.
+  Record<SymbolConstructor extends { asyncDispose: infer Key extends symbol } ? Key : never, () => Promise<void>> {
   /** The node's id. */
   readonly id: NodeId;
   /** The reducer's current, immutable state, with `role`, `term`, `applied` and `configuration`. */
@@ -141,6 +146,4 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
   takeSnapshot(options?: HostRequestOptions): Promise<Either<HostFailure, number>>;
   /** Ends all requests and timers, finishes the writes, and closes the storage. Errors are reported by `stopped`. */
   close(): Promise<void>;
-  /** Calls `close`. */
-  [Symbol.asyncDispose](): Promise<void>;
 }

@@ -22,6 +22,9 @@ import { type Settings, settingsOf } from "./settings.ts";
 /** Two hosts with one storage would overwrite each other's votes. */
 const STORAGES_IN_USE = new WeakSet<HostStorage>();
 
+/** Safari and QuickJS lack the symbol. Transpilers of `await using` then use the registered one. */
+const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
+
 const SAME_LEADER = O.getEq<HostLeader>({ equals: (a, b) => a.id === b.id && a.term === b.term });
 
 /**
@@ -215,6 +218,6 @@ function run(settings: Settings, replica: Replica, [node, outbox]: Step): Runnin
     transferLeadership: (to, options) =>
       requests.submitter<HostLeader>((batch) => procedures.transferLeadership(driver, batch, to))(options),
     close,
-    [Symbol.asyncDispose]: close,
+    [ASYNC_DISPOSE]: close,
   };
 }
