@@ -25,7 +25,7 @@ import {
   type Values,
 } from "../runtime/wire/message_table.ts";
 import { type Field, omissible, optional, required, type struct } from "./struct.ts";
-import { anyNumber, type JsonCodec, nonNegativeInteger, type option, taggedUnion } from "./values.ts";
+import { anyNumber, arrayOf, type JsonCodec, nonNegativeInteger, type option, taggedUnion } from "./values.ts";
 
 /** The choices that distinguish one JSON format from another. */
 export interface JsonDialect {
@@ -51,7 +51,7 @@ export interface MessageCodecs {
 /** The default size of an entry, which the dialect replaces by the computed one. */
 export const UNKNOWN_SIZE: number = -1;
 
-const ids: JsonCodec<readonly number[]> = t.readonlyArray(nonNegativeInteger);
+const ids: JsonCodec<readonly number[]> = arrayOf(nonNegativeInteger);
 const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
 const HEADER = {
   from: required(nonNegativeInteger),

@@ -60,6 +60,12 @@ export const bytes: JsonCodec<Bytes> = mapCodec(
   toBase64,
 );
 
+/** Like `t.readonlyArray`, whose result can be its input. This one is a copy, so the input may change afterwards. */
+export function arrayOf<A>(item: JsonCodec<A>): JsonCodec<readonly A[]> {
+  const array = t.readonlyArray(item);
+  return mapCodec<readonly A[], readonly A[]>(array.name, array, array.is, (items) => E.right([...items]), t.identity);
+}
+
 /** Encodes `None` as null. */
 export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   return mapCodec(

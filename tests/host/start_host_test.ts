@@ -10,34 +10,14 @@ import {
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, step } from "../../core/mod.ts";
-import { type HostFailure, type HostLeader, memoryHostStorage, startHost } from "../../effects/host/mod.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import { type HostLeader, memoryHostStorage } from "../../effects/host/mod.ts";
 import { seededRandom } from "../../effects/runtime/random/random.ts";
 import { left, right, some } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
-import { DISK_ERROR, HostCluster, TEXT_MACHINE, type TextOptions } from "./host_cluster.ts";
+import { DISK_ERROR, HostCluster, TEXT_MACHINE } from "./host_cluster.ts";
+import { alone, captureWarnings, failureOf, soleLeader } from "./sole_host.ts";
 
 const VOTE_REQUEST = { type: "RequestVote", from: 2, to: 1, term: 1, last: { index: 0, term: 0 }, transfer: false };
-
-function failureOf(result: E.Either<HostFailure, unknown>) {
-  return [left(result).type, left(result).mayTakeEffect];
-}
-
-/** A host whose peers are played by the test. */
-async function alone(options: TextOptions = {}) {
-  const clock = new SimulatedClock();
-  const sent: unknown[] = [];
-  const send = (_: number, json: unknown) => sent.push(json);
-  const defaults = { id: 1, voters: [1, 2, 3], storage: memoryHostStorage(), machine: TEXT_MACHINE };
-  const host = await startHost({ ...defaults, send, clock, random: seededRandom(1), ...options });
-  return { clock, host, sent };
-}
-
-async function soleLeader(options: TextOptions = {}) {
-  const { clock, host } = await alone({ voters: [1], ...options });
-  await clock.advance(2_000);
-  return host;
-}
 
 /** Node 3 misses entries that the leader has compacted. */
 async function leaveBehind(cluster: HostCluster) {
@@ -387,19 +367,13 @@ Deno.test("startHost: invalid requests change nothing", async () => {
 Deno.test("startHost: invalid messages change nothing, and cause one warning", async () => {
   const { host } = await alone();
   const { node } = host;
-  const { warn } = console;
-  const warnings: unknown[] = [];
-  console.warn = (text) => warnings.push(text);
-  try {
-    assertEquals([host.receive({ ...VOTE_REQUEST, to: 3 }), warnings], [false, []]);
-    const throwing = new Proxy({}, { get: () => JSON.parse("{") });
-    const entries = [{ index: 5, term: 1, type: "normal", data: "" }];
-    const refused = { ...VOTE_REQUEST, type: "Append", prev: { index: 0, term: 0 }, entries, commit: 0 };
-    const invalid = [null, JSON.stringify(VOTE_REQUEST), { type: "Campaign" }, { ...VOTE_REQUEST, from: 1 }];
-    for (const json of [...invalid, throwing, refused]) assertEquals(host.receive(json), false);
-  } finally {
-    console.warn = warn;
-  }
+  using warnings = captureWarnings();
+  assertEquals([host.receive({ ...VOTE_REQUEST, to: 3 }), warnings], [false, []]);
+  const throwing = new Proxy({}, { get: () => JSON.parse("{") });
+  const entries = [{ index: 5, term: 1, type: "normal", data: "" }];
+  const refused = { ...VOTE_REQUEST, type: "Append", prev: { index: 0, term: 0 }, entries, commit: 0 };
+  const invalid = [null, JSON.stringify(VOTE_REQUEST), { type: "Campaign" }, { ...VOTE_REQUEST, from: 1 }];
+  for (const json of [...invalid, throwing, refused]) assertEquals(host.receive(json), false);
   assertEquals([warnings.length, host.node === node], [1, true]);
 });
 

@@ -31,6 +31,7 @@ import "../host/log_to_test_test.ts";
 import "../host/pure_host_test.ts";
 import "../host/rerun_test.ts";
 import "../host/start_host_test.ts";
+import "../host/user_values_test.ts";
 import "../host/write_queue_test.ts";
 import "../installing/jsr_test.ts";
 import "../mutation/mutate_test.ts";

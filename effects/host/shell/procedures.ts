@@ -60,9 +60,21 @@ export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
   return E.right(driver.replica.state);
 }
 
-export function* changeMembers(driver: Driver, batch: Batch, wanted: MemberChanges): Procedure<ConfigurationIds> {
-  const changes = E.tryCatch(() => listChanges(wanted), reasonOf);
-  if (E.isLeft(changes)) return invalid(changes.left);
+/** Copies the argument of `changeMembers`, which the caller may reuse before the procedure starts. */
+export function readChanges(wanted: MemberChanges): Outcome<readonly Change[]> {
+  try {
+    return E.right(listChanges(wanted));
+  } catch (error) {
+    return invalid(reasonOf(error));
+  }
+}
+
+export function* changeMembers(
+  driver: Driver,
+  batch: Batch,
+  changes: Outcome<readonly Change[]>,
+): Procedure<ConfigurationIds> {
+  if (E.isLeft(changes)) return changes;
   while (isNewLeader(driver)) yield; // the reducer assumes that the unapplied entries contain a change
   if (!isLeader(driver)) return failure("NotLeader");
   // The reducer accepts a change only if no other is pending, so one that is valid now is not vetoed later.
@@ -77,7 +89,7 @@ export function* changeMembers(driver: Driver, batch: Batch, wanted: MemberChang
   // members. A majority that stores one more entry stores the commit index with it.
   batch.phase = "confirming";
   while (isLeader(driver) && isJoint(driver.node.configuration)) yield;
-  const members = driver.applied.configuration;
+  const members = copyIds(driver.applied.configuration);
   const confirmation = commit(driver, batch, proposal(NO_BYTES));
   while (isLeader(driver)) {
     const { done, value } = confirmation.next();
@@ -139,6 +151,16 @@ function isLeader({ node }: Driver): boolean {
 /** Whether the node leads, but has not yet applied an entry of its term, and with it all earlier ones. */
 function isNewLeader({ applied, node }: Driver): boolean {
   return node.role === "leader" && applied.term < node.term;
+}
+
+function copyIds({ autoLeave, learners, learnersNext, voters, votersOutgoing }: ConfigurationIds): ConfigurationIds {
+  return {
+    voters: [...voters],
+    votersOutgoing: [...votersOutgoing],
+    learners: [...learners],
+    learnersNext: [...learnersNext],
+    autoLeave,
+  };
 }
 
 /** Throws if the input is invalid. */

@@ -57,7 +57,8 @@ export function settingsOf(given: GivenOptions): Settings {
     const value = Reflect.get(settings, name);
     if (!isValid(value)) refuse(name, requirement, value);
   }
-  return { ...settings, raft: raftOptions(definedOptions(settings.raft, Object.keys(DEFAULT_OPTIONS))) };
+  const raft = raftOptions(definedOptions(settings.raft, Object.keys(DEFAULT_OPTIONS)));
+  return { ...settings, voters: [...settings.voters], raft };
 }
 
 function raftOptions(given: Partial<Options>): Options {

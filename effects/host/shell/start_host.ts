@@ -62,7 +62,9 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     STORAGES_IN_USE.add(storage);
     // Commands and replies pass through the log, where they have no type.
     const machine = options.machine as HostMachine<unknown, unknown, unknown> | undefined;
-    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine);
+    const warn = (problem: string): void =>
+      console.warn(`raftfold: node ${settings.id} will stop at its first snapshot. ${problem}`);
+    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warn);
     return run(settings, replica, recoverNode(settings, await storage.read())) as RunningHost<State, Command, Reply>;
   } catch (error) {
     await Promise.resolve().then(() => storage.close?.()).catch(() => {}); // the first error is the one to report
@@ -87,7 +89,11 @@ function run(settings: Settings, replica: Replica, [node, outbox]: Step): Runnin
   const { clock, id, tickMs } = settings;
   const codec = peerMessageFor(id);
   const driver = new Driver(node, replica, settings, send);
-  const requests = new Requests(settings, () => leader, () => queueMicrotask(() => takeTurn(() => {})));
+  const requests = new Requests(
+    settings,
+    () => O.isSome(leader) ? O.some({ ...leader.value }) : O.none,
+    () => queueMicrotask(() => takeTurn(() => {})),
+  );
   const inputs: (() => void)[] = [];
   const errors: unknown[] = [];
   let leader: O.Option<HostLeader> = O.none;
@@ -213,8 +219,10 @@ function run(settings: Settings, replica: Replica, [node, outbox]: Step): Runnin
     read: (options) => read(options),
     takeSnapshot: (options) => takeSnapshot(options),
     // Each of these two has a batch of its own, because a rejection applies to a whole batch.
-    changeMembers: (changes, options) =>
-      requests.submitter<ConfigurationIds>((batch) => procedures.changeMembers(driver, batch, changes))(options),
+    changeMembers(wanted, options) {
+      const changes = procedures.readChanges(wanted);
+      return requests.submitter<ConfigurationIds>((batch) => procedures.changeMembers(driver, batch, changes))(options);
+    },
     transferLeadership: (to, options) =>
       requests.submitter<HostLeader>((batch) => procedures.transferLeadership(driver, batch, to))(options),
     close,

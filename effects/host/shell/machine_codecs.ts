@@ -1,0 +1,80 @@
+// Converts a machine's commands and state to bytes and back. The log keeps those bytes for good, so it takes nothing from
+// a user's codec that is not bytes, and shares no memory with one.
+import * as E from "fp-ts/lib/Either.js";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { formatValue } from "../../runtime/options/format_value.ts";
+import { isInstance } from "../../runtime/realm.ts";
+
+type CodecName = "commandCodec" | "stateCodec";
+
+/** Wraps the user's codec, or returns the default one. Its `encode` throws for a value that the log cannot hold. */
+export function logCodec<A>(name: CodecName, codec: Codec<A> | undefined): Codec<A> {
+  if (codec === undefined) return plainJson(name);
+  return {
+    encode(value) {
+      const encoded = codec.encode(value);
+      const data = copyBytes(value, encoded);
+      if (data === null) throw new TypeError(notBytes(name, encoded));
+      return data;
+    },
+    decode: (data) => codec.decode(data.slice()), // the result may be a view, which `apply` then updates in place
+  };
+}
+
+/** Says what is wrong with the result of `encode`, without quoting the user's data. */
+export function notBytes(name: CodecName, encoded: unknown): string {
+  const isObject = typeof encoded === "object" && encoded !== null;
+  const kind = isObject ? `an instance of ${encoded.constructor?.name}` : `a value of type ${typeof encoded}`;
+  return `${name}.encode must return a Uint8Array, got ${kind}. Convert text with new TextEncoder().encode(text).`;
+}
+
+/**
+ * Copies the bytes that a codec has returned for `value`, or returns null if they are not bytes. `new Uint8Array` alone
+ * would turn text, a promise or an object into an empty array, and would truncate larger numbers.
+ */
+export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
+  if (isInstance(encoded, Uint8Array)) return new Uint8Array(encoded);
+  const isStateless = (value ?? encoded ?? null) === null;
+  if (isStateless || encoded === "") return NO_BYTES;
+  if (typeof encoded !== "object" || encoded === null) return null;
+  const isBuffer = Object.prototype.toString.call(encoded).endsWith("ArrayBuffer]");
+  if (isBuffer) return new Uint8Array(encoded as ArrayBuffer).slice();
+  if (!(Symbol.iterator in encoded || "length" in encoded)) return null;
+  const numbers = Array.from(encoded as ArrayLike<number>);
+  const data = new Uint8Array(numbers);
+  const isExact = [data, new Int8Array(data.buffer)].some((view) => view.every((byte, i) => byte === numbers[i]));
+  return isExact ? data : null;
+}
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
+
+/** Refuses the values that JSON would change silently, because a restored replica would then differ from the others. */
+function plainJson<A>(name: CodecName): Codec<A> {
+  return {
+    encode(value) {
+      const text = JSON.stringify(value); // throws for a cycle
+      const lost = findNonJson(value);
+      if (lost === null) return ENCODER.encode(text);
+      throw new TypeError(`JSON cannot hold ${lost}. Use plain data, or give the machine a ${name}.`);
+    },
+    decode: (data) => E.tryCatch(() => JSON.parse(DECODER.decode(data)), () => "it is not JSON."),
+  };
+}
+
+function findNonJson(value: unknown): string | null {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return null;
+  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
+  if (typeof value !== "object") return `a value of type ${typeof value}`;
+  const prototype = Object.getPrototypeOf(value);
+  const isPlain = Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
+  if (!isPlain) return `an instance of ${value.constructor?.name}`;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const item = Reflect.get(value, key);
+    const isOptionalField = item === undefined && !Array.isArray(value);
+    const lost = isOptionalField ? null : findNonJson(item);
+    if (lost !== null) return `${lost} in ${formatValue(key)}`;
+  }
+  return null;
+}

@@ -1,0 +1,166 @@
+// No value of the user's code can damage the log or the configuration of `startHost`.
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { Buffer } from "node:buffer";
+import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
+import { left, right } from "../support/either.ts";
+import { HostCluster, TEXT_MACHINE, type TextOptions } from "./host_cluster.ts";
+import { captureWarnings, failureOf, soleLeader } from "./sole_host.ts";
+
+const utf8 = (text: string) => new TextEncoder().encode(text);
+const decode = (data: unknown) => E.right(data instanceof Uint8Array ? new TextDecoder().decode(data) : "");
+
+function withStateCodec(encode: (text: string) => unknown): TextOptions {
+  return { machine: { ...TEXT_MACHINE, stateCodec: { encode: encode as never, decode } } };
+}
+
+/** Overwrites everything that can be reached from `value`, except the constant `None`. */
+function overwrite(value: unknown): void {
+  if (value instanceof Uint8Array) return void value.fill(33);
+  if (typeof value !== "object" || value === null || Reflect.get(value, "_tag") === "None") return;
+  for (const [key, item] of Object.entries(value)) {
+    overwrite(item);
+    Reflect.set(value, key, 77);
+  }
+  if (Array.isArray(value)) value.push(77);
+}
+
+Deno.test("startHost: a snapshot that is not bytes stops the host, and all data returns with a correct codec", async () => {
+  const mistakes: Record<string, (text: string) => unknown> = {
+    text: (text) => JSON.stringify(text),
+    "text of digits": (text) => `${text.length}`,
+    number: (text) => text.length,
+    nothing: () => {},
+    object: (text) => ({ text }),
+    promise: (text) => Promise.resolve(utf8(text)),
+    DataView: (text) => new DataView(utf8(text).buffer),
+    "array of strings": (text) => ["text", text],
+    "wide numbers": (text) => Uint32Array.of(1_000, ...utf8(text)),
+    Map: (text) => new Map([["text", text]]),
+  };
+  for (const [name, encode] of Object.entries(mistakes)) {
+    using warnings = captureWarnings();
+    const storage = memoryHostStorage();
+    const host = await soleLeader({ storage, ...withStateCodec(encode) });
+    assertEquals(warnings.map((text) => text.includes("stateCodec.encode must return")), [true], name);
+    right(await host.propose("a"));
+    host.takeSnapshot();
+    await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array", name);
+    assertEquals((await soleLeader({ storage, ...withStateCodec(utf8) })).state, "a", name);
+  }
+});
+
+Deno.test("startHost: a snapshot may be any sequence of bytes", async () => {
+  const forms: Record<string, (text: string) => unknown> = {
+    Buffer: (text) => Buffer.from(text),
+    ArrayBuffer: (text) => utf8(text).buffer,
+    array: (text) => [...utf8(text)],
+    iterator: (text) => utf8(text).values(),
+    "array-like": (text) => ({ ...[...utf8(text)], length: utf8(text).length }),
+    Int8Array: (text) => new Int8Array(utf8(text)),
+    Uint16Array: (text) => new Uint16Array(utf8(text)),
+  };
+  for (const [name, encode] of Object.entries(forms)) {
+    using warnings = captureWarnings();
+    const options = { storage: memoryHostStorage(), ...withStateCodec(encode) };
+    const host = await soleLeader(options);
+    right(await host.propose("é"));
+    right(await host.takeSnapshot());
+    await host.close();
+    assertEquals([(await soleLeader(options)).state, warnings], ["é", []], name);
+  }
+});
+
+Deno.test("startHost: a machine without a state may save nothing", async () => {
+  using warnings = captureWarnings();
+  const stateCodec = { encode() {}, decode: () => E.right(null) };
+  const host = await soleLeader({ machine: { initial: null, apply: () => [null, 0], stateCodec } as never });
+  assertEquals([await host.takeSnapshot(), warnings], [E.right(1), []]);
+});
+
+Deno.test("startHost: a command whose bytes the log would change is refused", async () => {
+  const codecs = [
+    { encode: (text: string) => new DataView(utf8(text).buffer), decode },
+    { encode: () => Float64Array.of(0.5), decode },
+    { encode: Buffer.from, decode: (data: Buffer) => E.right(`${data.readUInt8(0)}`) }, // the log has no Buffer
+  ];
+  for (const commandCodec of codecs) {
+    const host = await soleLeader({ machine: { ...TEXT_MACHINE, commandCodec: commandCodec as never } });
+    assertEquals(failureOf(await host.propose("a")), ["InvalidRequest", false]);
+    await host.close();
+  }
+  const host = await soleLeader({ machine: { ...TEXT_MACHINE, commandCodec: codecs[1] as never } });
+  assertStringIncludes(left(await host.propose("a")).message, "commandCodec.encode must return");
+});
+
+Deno.test("startHost: overwriting what the codecs return and get changes no replica", async () => {
+  const codec = {
+    encode(text: string) {
+      const data = utf8(text);
+      queueMicrotask(() => overwrite(data));
+      return data;
+    },
+    decode(data: Uint8Array) {
+      const text = decode(data);
+      overwrite(data);
+      return text;
+    },
+  };
+  const machine = { ...TEXT_MACHINE, commandCodec: codec, stateCodec: codec };
+  await using cluster = await HostCluster.ledBy1([1, 2, 3], { machine });
+  cluster.isolated.add(3);
+  for (const command of "abc") {
+    right(await cluster.until(cluster.host(1).propose(command)));
+    if (command !== "c") right(await cluster.until(cluster.host(1).takeSnapshot()));
+  }
+  cluster.isolated.clear();
+  await cluster.clock.advance(500);
+  assertEquals([1, 2, 3].map((id) => cluster.host(id).state), ["abc", "abc", "abc"]);
+});
+
+Deno.test("startHost: a state that is its own bytes is copied from the initial one", async () => {
+  const initial = Buffer.of(0);
+  const stateCodec = { encode: (data: Buffer) => data, decode: E.right };
+  const apply = (data: Buffer) => [data, data.writeUInt8(5)];
+  const host = await soleLeader({ machine: { initial, apply, stateCodec } as never });
+  right(await host.propose("a"));
+  assertEquals([[...host.state], [...initial]], [[5], [0]] as unknown);
+});
+
+Deno.test("startHost: overwriting the arguments and results of requests changes no node", async () => {
+  await using cluster = await HostCluster.ledBy1();
+  await cluster.start(4);
+  const host = cluster.host(1);
+  const leader = structuredClone(host.leader);
+  const changes = { addLearners: [4] };
+  const changed = host.changeMembers(changes);
+  overwrite(changes);
+  const results = [changed, host.waitForLeader(), host.transferLeadership(1), host.transferLeadership(9)];
+  overwrite(await cluster.until(Promise.all(results)));
+  assertEquals(host.leader, leader);
+  right(await cluster.until(host.takeSnapshot()));
+  await host.close();
+  for (const { node } of [host, await cluster.start(1)]) {
+    assertEquals([node.configuration.voters, node.configuration.learners], [[1, 2, 3], [4]]);
+  }
+});
+
+Deno.test("startHost: overwriting the voters during the start changes no member", async () => {
+  const voters = [1, 2, 3];
+  const starting = startHost({ id: 1, voters, storage: memoryHostStorage(), send() {} });
+  overwrite(voters);
+  await using host = await starting;
+  assertEquals(host.node.configuration.voters, [1, 2, 3]);
+});
+
+Deno.test("startHost: overwriting a received message changes no member", async () => {
+  const host = await soleLeader();
+  const configuration = { voters: [2], votersOutgoing: [], learners: [1], learnersNext: [], autoLeave: false };
+  const snapshot = { index: 9, term: 5, configuration, data: '"a"' };
+  host.receive({ type: "InstallSnapshot", from: 2, to: 1, term: 5, snapshot });
+  const expected = structuredClone(configuration);
+  overwrite(snapshot);
+  await host.close();
+  const { pendingSnapshot } = host.node;
+  assertEquals(pendingSnapshot._tag === "Some" && pendingSnapshot.value.configuration, expected);
+});
