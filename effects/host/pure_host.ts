@@ -143,7 +143,7 @@ export function isForPeer(message: Message, id: NodeId): message is PeerMessage 
 // Starting an in-memory host and compacting its log.
 
 /** Starts a node from its disk. The caller must execute the returned outbox. */
-export function startHost(
+export function bootHost(
   settings: Settings,
   disk: DurableState,
   machine: Machine,

@@ -7,6 +7,7 @@ import type { Message, PeerMessage, PeerStatus } from "../../../core/message.ts"
 import type { Node } from "../../../core/node.ts";
 import { claimedPriority } from "../../../core/priority.ts";
 import {
+  bootHost,
   drainHost,
   type DurableState,
   type Host,
@@ -15,7 +16,6 @@ import {
   type Machine,
   makeSnapshot,
   runEffects,
-  startHost,
 } from "../../host/pure_host.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import type { ClusterEvent } from "./history.ts";
@@ -26,7 +26,7 @@ const MAX_DELIVERIES = 100_000;
 
 /** Starts or restarts a node from its disk. */
 export function start(state: State, id: NodeId, disk: DurableState, machine: Machine): State {
-  const started = startHost({ id, options: state.config.raft }, disk, machine);
+  const started = bootHost({ id, options: state.config.raft }, disk, machine);
   if (E.isLeft(started)) throw new Error(`cannot start node ${id}: ${JSON.stringify(started.left)}`);
   const [host, outbox] = started.right;
   const running = { ...state, crashed: state.crashed.filter((other) => other !== id) };

@@ -18,6 +18,7 @@ import {
 import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
 import {
   apply,
+  bootHost,
   type DurableState,
   EMPTY_DISK,
   flush,
@@ -28,7 +29,6 @@ import {
   machineOf,
   makeSnapshot,
   runEffects,
-  startHost,
 } from "../../host/pure_host.ts";
 import { initialConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
@@ -374,7 +374,7 @@ function startFromDisk(
   machine: Machine,
   rules: HostRules,
 ): readonly [Host, Outbox] {
-  const begun = startHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
+  const begun = bootHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
   if (E.isLeft(begun)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(begun.left)}`);
   return begun.right;
 }

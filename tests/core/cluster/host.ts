@@ -3,13 +3,13 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Log, Message, Node, NodeId, Options, Outbox, Persist, StartError } from "../../../core/mod.ts";
 import {
   apply,
+  bootHost,
   type DurableState,
   flush,
   type Host,
   type HostStep,
   type Machine,
   runEffects,
-  startHost,
   type Work,
 } from "../../../effects/host/pure_host.ts";
 
@@ -40,7 +40,7 @@ export class ReducerHost {
 
   /** Starts the node from its disk. The caller executes the outbox. */
   start(): E.Either<StartError, readonly [Node, Outbox]> {
-    const started = startHost({ id: this.id, options: this.options }, this.disk, this.machine);
+    const started = bootHost({ id: this.id, options: this.options }, this.disk, this.machine);
     if (E.isLeft(started)) return started;
     const [{ node }, outbox] = started.right;
     this.incarnation++;

@@ -3,13 +3,13 @@ import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { DEFAULT_OPTIONS, type Message, type Options, type PeerMessage, proposal, step } from "../../../core/mod.ts";
 import {
+  bootHost,
   drainHost,
   type DurableState,
   EMPTY_DISK,
   type HostStep,
   isForPeer,
   runEffects,
-  startHost,
 } from "../../../effects/host/pure_host.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { right } from "../../support/either.ts";
@@ -22,7 +22,7 @@ export function reducerNode(
     const machine = { index: 0, term: 0, configuration: { ...NO_MEMBERS, voters: [id, ...peers].sort() } };
     const stored = store.get<() => DurableState>("disk")?.() ?? EMPTY_DISK;
     const settings = { id, options: { ...DEFAULT_OPTIONS, heartbeatTick: 3, ...options } };
-    const [started, outbox] = right(startHost(settings, stored, machine));
+    const [started, outbox] = right(bootHost(settings, stored, machine));
     let host = started;
     const finish = (work: HostStep): void => {
       const [after, sent] = drainHost(work, reducer);

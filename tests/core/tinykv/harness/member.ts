@@ -20,13 +20,13 @@ import {
   step,
 } from "../../../../core/mod.ts";
 import {
+  bootHost,
   type DurableState,
   flush,
   type Host,
   type HostStep,
   isForPeer,
   runEffects,
-  startHost,
 } from "../../../../effects/host/pure_host.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { right } from "../../../support/either.ts";
@@ -70,7 +70,7 @@ export class Member {
       ? null
       : { term: 0, vote: O.none, commit: log.snapshot.index, ...setup.hardState };
     const machine = { index: 0, term: 0, configuration: voting(setup.members) };
-    const started = right(startHost({ id, options: checked }, { hardState, log, snapshot }, machine));
+    const started = right(bootHost({ id, options: checked }, { hardState, log, snapshot }, machine));
     const [host, outbox] = started;
     this.#host = host;
     this.#random = setup.random ?? seededRandom(id).next;
