@@ -1,5 +1,6 @@
-// Steps the reducer, and carries out its effects. "Rule 2" and so on refer to the contract for hosts in
-// docs/reference/reducer.md. Whatever is thrown here stops the host.
+// Steps the reducer, and carries out its effects. A *report* is a message from the host to its own node, such as
+// `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
+// stops the host.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
@@ -9,6 +10,7 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
+import type { Network } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import type { Settings } from "./settings.ts";
 import { WriteQueue } from "./write_queue.ts";
@@ -30,21 +32,22 @@ export class Driver {
   /** The entries that were applied in this turn, by index. */
   readonly results: Map<number, { readonly term: number; readonly reply: unknown }> = new Map();
   readonly #settings: Settings;
-  readonly #send: (message: PeerMessage) => void;
+  readonly #network: Network;
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
   /** For each peer that needs a snapshot, how often one was sent, and the tick at which the last one counts as lost. */
   readonly #snapshotsSent = new Map<NodeId, { readonly count: number; readonly deadline: number }>();
   #ticks = 0;
 
-  constructor(node: Node, replica: Replica, settings: Settings, send: (message: PeerMessage) => void) {
+  constructor(node: Node, replica: Replica, settings: Settings, network: Network) {
     this.node = node;
     this.replica = replica;
     this.#settings = settings;
-    this.#send = send;
+    this.#network = network;
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
-    if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data); // rule 10
+    // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
+    if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data);
   }
 
   get leader(): O.Option<HostLeader> {
@@ -59,7 +62,10 @@ export class Driver {
     return outbox;
   }
 
-  /** Rule 1. No report is left when the next input arrives, so a received snapshot never makes one stale (rule 2). */
+  /**
+   * Carries out the effects in order, and then steps their reports in a loop, because recursion would overflow the stack
+   * (rule 1). No report is left when the next input arrives, so a received snapshot never makes one stale (rule 2).
+   */
   carryOut(outbox: Outbox): void {
     for (const effect of outbox) this.#execute(effect);
     for (const report of this.#reports) {
@@ -74,7 +80,7 @@ export class Driver {
     this.carryOut([]);
   }
 
-  /** Rule 6. */
+  /** Each tick has a fresh random number in [0, 1), from which the reducer draws its election timeout (rule 6). */
   tick(): void {
     const random = this.#settings.random.next();
     if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
@@ -110,32 +116,36 @@ export class Driver {
 
   #execute(effect: Effect): void {
     switch (effect.type) {
-      case "Persist": // rule 2
+      case "Persist": // its messages wait until it is durable (rule 2)
         this.writes.add(effect);
         break;
       case "Send":
         this.#route(effect.message);
         break;
-      case "Apply": // rule 4
+      case "Apply": // the entries are applied in order, and then reported (rule 4)
         for (const entry of effect.entries) this.#apply(entry);
         this.#reports.push({ type: "Applied", index: this.applied.index });
         break;
-      case "RestoreSnapshot": // rule 5
+      case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
         this.replica.restore(effect.snapshot.data);
         this.applied = machineOf(effect.snapshot);
         this.#reports.push({ type: "SnapshotAvailable", ...effect.snapshot });
         break;
-      case "SnapshotWanted": // rule 7
+      case "SnapshotWanted": // a peer needs a newer snapshot (rule 7), which the end of the turn takes
         this.isSnapshotWanted = true;
         break;
-      case "Appended": // rule 8
+      case "Appended": // a request finds its answer by its ticket (rule 8)
       case "ReadReady":
         this.answers.set(effect.ticket, effect);
         break;
-      case "Rejected": // It overrides the `Appended` of a membership change that the leader has dropped.
+      case "Rejected": // it overrides the `Appended` of a membership change that the leader has dropped
         if (O.isSome(effect.ticket)) this.answers.set(effect.ticket.value, effect);
         break;
-      case "Fault": // rule 9
+      case "RoleChanged": // each turn compares the node's leader with the one that it has reported
+      case "Refused": // the turn that has received the message reports it
+      case "ForwardedReadReady": // this host never asks a follower's reducer for a read
+        break;
+      case "Fault": // the storage or the machine contradicts an earlier report, so the node must stop (rule 9)
         throw new Error(
           `The node contradicts its stored state: ${JSON.stringify(effect.reason)}. If its storage has lost data, ` +
             "replace the node by one with a new id, and test the storage with checkStorage.",
@@ -143,10 +153,10 @@ export class Driver {
     }
   }
 
-  /** Rule 3. */
+  /** The leader sends a peer nothing more until it learns the outcome of its snapshot, so each gets a deadline (rule 3). */
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
-    else this.#send(message);
+    else this.#network.send(message);
     if (message.type !== "InstallSnapshot") return;
     // The wait doubles with each copy, so that the copies of a large snapshot do not congest a slow link.
     const count = this.#snapshotsSent.get(message.to)?.count ?? 0;

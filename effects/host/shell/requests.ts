@@ -1,6 +1,7 @@
-// The requests that wait for their outcome (rule 8): their batches, their limits, their deadlines and their failures.
+// The requests that wait for their outcome: their batches, their limits, their deadlines and their failures. Each has a
+// deadline, because the reducer may never answer it (rule 8).
 import * as E from "fp-ts/lib/Either.js";
-import type { Option } from "fp-ts/lib/Option.js";
+import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { hasMethod } from "../../runtime/options/types.ts";
@@ -55,22 +56,29 @@ export interface Batch {
   phase: "open" | "closed" | "submitted" | "confirming";
 }
 
+/** What the requests need from their host. */
+interface RequestHost {
+  leader(): O.Option<HostLeader>;
+  /** The last error of `send`. */
+  sendFailure(): { readonly cause: unknown } | undefined;
+  /** Asks for a turn after the caller's other requests, so that those share a batch. */
+  requestTurn(): void;
+}
+
+const copyLeader = O.map((leader: HostLeader): HostLeader => ({ ...leader }));
+
 export class Requests {
-  /** The last error of `send`, which may explain a timeout. */
-  sendFailure?: { readonly cause: unknown };
   readonly #settings: Settings;
-  readonly #leader: () => Option<HostLeader>;
-  readonly #requestTurn: () => void;
+  readonly #host: RequestHost;
   readonly #procedures = new Map<Batch, Procedure<unknown>>();
   #lastTicket = 0;
   #count = 0;
   #bytes = 0;
   #isStopped = false;
 
-  constructor(settings: Settings, leader: () => Option<HostLeader>, requestTurn: () => void) {
+  constructor(settings: Settings, host: RequestHost) {
     this.#settings = settings;
-    this.#leader = leader;
-    this.#requestTurn = requestTurn;
+    this.#host = host;
   }
 
   /** Returns a function whose calls share one procedure, until that procedure closes its batch or the batch is full. */
@@ -82,7 +90,7 @@ export class Requests {
       if (batch === undefined || !hasRoom(batch, admitted.right)) {
         batch = { ticket: ++this.#lastTicket, requests: new Set(), bytes: 0, phase: "open" };
         this.#procedures.set(batch, procedure(batch));
-        this.#requestTurn();
+        this.#host.requestTurn();
       }
       return this.#wait(batch, admitted.right, options);
     };
@@ -118,7 +126,7 @@ export class Requests {
   #wait<A>(batch: Batch, data: Bytes, options: HostRequestOptions = {}): ReturnType<Submit<A>> {
     const { clock, raft, tickMs } = this.#settings;
     const { signal, timeoutMs = Math.max(5 * raft.electionTick * tickMs, 5_000) } = options;
-    const earlierFailure = this.sendFailure;
+    const earlierFailure = this.#host.sendFailure();
     return new Promise((resolve) => {
       const finish = (outcome: Outcome<A>): void => {
         if (!batch.requests.delete(request)) return;
@@ -131,7 +139,7 @@ export class Requests {
       };
       const abort = (): void => finish(failure("Aborted"));
       const expire = (): void =>
-        finish(E.left({ type: "Timeout", ...this.sendFailure !== earlierFailure && this.sendFailure }));
+        finish(E.left({ type: "Timeout", ...this.#host.sendFailure() !== earlierFailure && this.#host.sendFailure() }));
       const request: Request = { data, finish };
       const cancelTimer = timeoutMs === Infinity ? null : clock.after(timeoutMs, expire);
       signal?.addEventListener("abort", abort);
@@ -146,7 +154,8 @@ export class Requests {
     if (E.isRight(outcome)) return outcome;
     const { type, ...details } = phase === "confirming" ? { type: "Unconfirmed" as const } : outcome.left;
     const mayTakeEffect = phase === "submitted" || phase === "confirming";
-    return E.left({ type, mayTakeEffect, leader: this.#leader(), message: MESSAGES[type], ...details });
+    const leader = copyLeader(this.#host.leader());
+    return E.left({ type, mayTakeEffect, leader, message: MESSAGES[type], ...details });
   }
 }
 

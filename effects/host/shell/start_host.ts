@@ -1,31 +1,27 @@
-// The life of a host: its start, its turns, its network and its end.
+// The small shell: one Raft node on the user's storage and network. This file starts it, and builds its public handle.
 //
-// Each input is one turn: a tick, a peer's message, a finished write or new requests. A turn steps the reducer
-// (driver.ts), resumes the waiting requests (requests.ts, procedures.ts), and starts the next write (write_queue.ts).
+// - turns.ts takes each *input* (a tick, a message, a finished write, new requests), and handles it in one *turn*.
+// - driver.ts steps the reducer, and carries out its effects on the three parts below.
+// - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
+// - network.ts encodes and decodes messages.
+// - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
+// - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts).
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
-import type { PeerMessage } from "../../../core/message.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
-import { isObject } from "../../json/struct.ts";
-import { reasonOf } from "../../runtime/problem.ts";
-import { peerMessageFor } from "../codecs.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
 import type { HostLeader, HostMachine, HostOptions, RunningHost } from "./api.ts";
-import { Driver } from "./driver.ts";
 import * as procedures from "./procedures.ts";
-import { NO_REPLICA, type Replica, replicaOf } from "./replica.ts";
-import { Requests } from "./requests.ts";
+import { NO_REPLICA, replicaOf } from "./replica.ts";
 import { type Settings, settingsOf } from "./settings.ts";
+import { Turns } from "./turns.ts";
 
 /** Two hosts with one storage would overwrite each other's votes. */
 const STORAGES_IN_USE = new WeakSet<HostStorage>();
 
 /** Safari and QuickJS lack the symbol. Transpilers of `await using` then use the registered one. */
 const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
-
-const SAME_LEADER = O.getEq<HostLeader>({ equals: (a, b) => a.id === b.id && a.term === b.term });
 
 /**
  * Runs one Raft node on your storage and your network. The host owns the timer, the randomness, the order of writes, the
@@ -65,7 +61,9 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     const warn = (problem: string): void =>
       console.warn(`raftfold: node ${settings.id} will stop at its first snapshot. ${problem}`);
     const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warn);
-    return run(settings, replica, recoverNode(settings, await storage.read())) as RunningHost<State, Command, Reply>;
+    const started = recoverNode(settings, await storage.read());
+    const turns = new Turns(settings, replica, started, () => STORAGES_IN_USE.delete(storage));
+    return handleOf(settings, turns) as RunningHost<State, Command, Reply>;
   } catch (error) {
     await Promise.resolve().then(() => storage.close?.()).catch(() => {}); // the first error is the one to report
     STORAGES_IN_USE.delete(storage);
@@ -73,6 +71,7 @@ export async function startHost<State = undefined, Command = never, Reply = neve
   }
 }
 
+/** A node restarts from exactly what is durably stored (rule 10), or not at all. */
 function recoverNode({ id, raft, voters }: Settings, stored: unknown): Step {
   checkOwner(ownerOf(id, voters), stored);
   const durable = recover(voters, stored);
@@ -85,137 +84,28 @@ function recoverNode({ id, raft, voters }: Settings, stored: unknown): Step {
   );
 }
 
-function run(settings: Settings, replica: Replica, [node, outbox]: Step): RunningHost<unknown, unknown, unknown> {
-  const { clock, id, tickMs } = settings;
-  const codec = peerMessageFor(id);
-  const driver = new Driver(node, replica, settings, send);
-  const requests = new Requests(
-    settings,
-    () => O.isSome(leader) ? O.some({ ...leader.value }) : O.none,
-    () => queueMicrotask(() => takeTurn(() => {})),
-  );
-  const inputs: (() => void)[] = [];
-  const errors: unknown[] = [];
-  let leader: O.Option<HostLeader> = O.none;
-  let isRunning = true;
-  let hasWarned = false;
-
-  driver.carryOut(outbox);
-  let cancelTick = clock.after(tickMs, tick);
-  let beginClosing: () => void;
-  const closed = new Promise<void>((resolve) => beginClosing = resolve).then(async () => {
-    await driver.writes.close().catch(fail);
-    STORAGES_IN_USE.delete(settings.storage);
-  });
-  // Nothing here handles this promise, so the runtime reports an error unless the user handles it.
-  const stopped = closed.then(() => {
-    if (errors.length > 0) throw new Error(`Node ${id} has stopped. ${reasonOf(errors[0])}`, { cause: errors[0] });
-  });
-
-  /** Rule 1. An input that arrives during a turn, for example from inside `send`, waits until that turn has ended. */
-  function takeTurn(input: () => void): void {
-    inputs.push(input);
-    if (inputs.length > 1) return;
-    try {
-      for (let i = 0; i < inputs.length && isRunning; i++) {
-        inputs[i]();
-        if (isRunning) setLeader(driver.leader);
-        requests.resume();
-        driver.endTurn();
-        driver.writes.flush((messages) => takeTurn(() => driver.deliver(messages)), fail);
-      }
-    } catch (error) {
-      fail(error);
-    }
-    inputs.length = 0;
-  }
-
-  function tick(): void {
-    cancelTick = clock.after(tickMs, tick);
-    takeTurn(() => driver.tick());
-  }
-
-  function setLeader(next: O.Option<HostLeader>): void {
-    if (SAME_LEADER.equals(leader, next)) return;
-    leader = next;
-    Promise.resolve(settings.onLeaderChange(next)).catch((error) => {
-      if (!isRunning && errors.length === 0) throw error; // after a normal close, `stopped` may already have resolved
-      fail(error);
-    });
-  }
-
-  async function send(message: PeerMessage): Promise<void> {
-    try {
-      if (isRunning) await settings.send(message.to, codec.encode(message));
-    } catch (cause) {
-      requests.sendFailure = { cause };
-    }
-  }
-
-  /** Rules 3 and 9. */
-  function receive(json: unknown): boolean {
-    const decoded = E.flattenW(E.tryCatch(() => isForPeer(json) ? E.right(null) : codec.decode(json), String));
-    if (E.isLeft(decoded)) return warn("Pass receive the parsed JSON that a peer's send was given.");
-    const message = decoded.right;
-    if (message === null) return false;
-    if (message.from === id) return warn("Its sender has this node's id.");
-    let isValid = true;
-    takeTurn(() => {
-      if (driver.writes.isFull) return; // Raft repeats what is lost
-      const [first] = driver.give(message);
-      if (first?.type === "Refused") isValid = warn(`Node ${message.from} caused ${JSON.stringify(first.reason)}.`);
-    });
-    return isValid;
-  }
-
-  function isForPeer(json: unknown): boolean {
-    return isObject(json) && typeof json.to === "number" && json.to !== id;
-  }
-
-  /** Only the first invalid message is reported, so that a sender cannot flood the output. */
-  function warn(advice: string): false {
-    if (!hasWarned) console.warn(`raftfold: node ${id} dropped an invalid message. ${advice}`);
-    hasWarned = true;
-    return false;
-  }
-
-  function fail(error: unknown): void {
-    errors.push(error);
-    close();
-  }
-
-  function close(): Promise<void> {
-    isRunning = false;
-    cancelTick();
-    try {
-      setLeader(O.none);
-    } catch (error) {
-      errors.push(error);
-    }
-    requests.stop();
-    beginClosing();
-    return closed;
-  }
-
+function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknown, unknown> {
+  const { driver, requests } = turns;
   const propose = requests.submitter((batch) => procedures.propose(driver, batch));
   const read = requests.submitter((batch) => procedures.read(driver, batch));
   const waitForLeader = requests.submitter<HostLeader>(() => procedures.waitForLeader(driver));
   const takeSnapshot = requests.submitter<number>((batch) => procedures.takeSnapshot(driver, batch));
+  const close = (): Promise<void> => turns.close();
   return {
-    id,
+    id: settings.id,
     get node() {
       return driver.node;
     },
     get state() {
-      return replica.state;
+      return driver.replica.state;
     },
     get leader() {
-      return leader;
+      return turns.leader;
     },
-    stopped,
-    receive,
+    stopped: turns.stopped,
+    receive: (json) => turns.receive(json),
     waitForLeader: (options) => waitForLeader(options),
-    propose: (command, options) => propose(options, () => replica.encode(command)),
+    propose: (command, options) => propose(options, () => driver.replica.encode(command)),
     read: (options) => read(options),
     takeSnapshot: (options) => takeSnapshot(options),
     // Each of these two has a batch of its own, because a rejection applies to a whole batch.

@@ -13,9 +13,9 @@ export const HOST: readonly Mutant[] = [
   {
     name: "host-steps-inside-send",
     description: "A message that arrives inside `send` is stepped before the outbox is carried out.",
-    file: "effects/host/shell/start_host.ts",
+    file: "effects/host/shell/turns.ts",
     find: "    inputs.push(input);",
-    replace: "    if (inputs.length > 0) return input();\n    inputs.push(input);",
+    replace: "    if (inputs.length > 0) return this.#handle(input);\n    inputs.push(input);",
     ...caughtBy("startHost, rule 1:"),
   },
   {
@@ -78,7 +78,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-ignores-fault",
     description: "A node that reports a `Fault` keeps running.",
     file: "effects/host/shell/driver.ts",
-    find: 'case "Fault": // rule 9',
+    find: 'case "Fault":',
     replace: 'case "Fault": break;',
     ...caughtBy("startHost, rule 9:"),
   },

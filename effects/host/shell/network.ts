@@ -1,0 +1,60 @@
+// The boundary between a host and the user's network: JSON leaves through `send`, and arrives through `receive`.
+import * as E from "fp-ts/lib/Either.js";
+import type * as t from "io-ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { RefusedReason } from "../../../core/outbox.ts";
+import { isObject } from "../../json/struct.ts";
+import { peerMessageFor } from "../codecs.ts";
+import type { Settings } from "./settings.ts";
+
+export class Network {
+  /** The last error of `send`, which may explain a timeout. */
+  sendFailure?: { readonly cause: unknown };
+  /** The last message that the reducer has refused. */
+  lastRefused?: PeerMessage;
+  readonly #settings: Settings;
+  readonly #codec: t.Type<PeerMessage, unknown>;
+  #isClosed = false;
+  #hasWarned = false;
+
+  constructor(settings: Settings) {
+    this.#settings = settings;
+    this.#codec = peerMessageFor(settings.id);
+  }
+
+  /** Never rejects. The network may lose any message (rule 3), so an error of `send` is only remembered. */
+  async send(message: PeerMessage): Promise<void> {
+    try {
+      if (!this.#isClosed) await this.#settings.send(message.to, this.#codec.encode(message));
+    } catch (cause) {
+      this.sendFailure = { cause };
+    }
+  }
+
+  /** Accepts only a complete peer message for this node (rule 3), and returns null for anything else. */
+  decode(json: unknown): PeerMessage | null {
+    const { id } = this.#settings;
+    // On a broadcast channel, messages for other nodes are normal.
+    const isForPeer = (): boolean => isObject(json) && typeof json.to === "number" && json.to !== id;
+    const decoded = E.flattenW(E.tryCatch(() => isForPeer() ? E.right(null) : this.#codec.decode(json), String));
+    if (E.isLeft(decoded)) return this.#warn("Pass receive the parsed JSON that a peer's send was given.");
+    return decoded.right?.from === id ? this.#warn("Its sender has this node's id.") : decoded.right;
+  }
+
+  /** The reducer refuses a message that no correct sender produces, and stays unchanged (rule 9). */
+  refuse(message: PeerMessage, reason: RefusedReason): void {
+    this.lastRefused = message;
+    this.#warn(`Node ${message.from} caused ${JSON.stringify(reason)}.`);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Only the first invalid message is reported, so that a sender cannot flood the output. */
+  #warn(advice: string): null {
+    if (!this.#hasWarned) console.warn(`raftfold: node ${this.#settings.id} dropped an invalid message. ${advice}`);
+    this.#hasWarned = true;
+    return null;
+  }
+}

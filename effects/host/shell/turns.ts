@@ -1,0 +1,160 @@
+// The turns of a host, and its end.
+//
+// An *input* is anything that happens to the host from outside. A *turn* handles one input completely and synchronously,
+// so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
+// `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
+import * as O from "fp-ts/lib/Option.js";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Persist } from "../../../core/outbox.ts";
+import type { Step } from "../../../core/step.ts";
+import type { Cancel } from "../../runtime/clock/clock.ts";
+import { reasonOf } from "../../runtime/problem.ts";
+import type { HostLeader } from "./api.ts";
+import { Driver } from "./driver.ts";
+import { Network } from "./network.ts";
+import type { Replica } from "./replica.ts";
+import { Requests } from "./requests.ts";
+import type { Settings } from "./settings.ts";
+
+type Input =
+  /** `tickMs` have passed. */
+  | { readonly type: "Tick" }
+  /** A peer's message has arrived, and is well-formed. */
+  | { readonly type: "Received"; readonly message: PeerMessage }
+  /** A write is durable, and these messages have waited for it. */
+  | { readonly type: "Written"; readonly messages: Persist["then"] }
+  /** The program has made requests. */
+  | { readonly type: "Requested" };
+
+const SAME_LEADER = O.getEq<HostLeader>({ equals: (a, b) => a.id === b.id && a.term === b.term });
+
+export class Turns {
+  readonly driver: Driver;
+  readonly requests: Requests;
+  /** The leader that was last reported to `onLeaderChange`. */
+  leader: O.Option<HostLeader> = O.none;
+  /** Rejects if an error has stopped the host. Nothing here handles that, so the runtime reports it unless the user does. */
+  readonly stopped: Promise<void>;
+  readonly #settings: Settings;
+  readonly #network: Network;
+  /** The input of the current turn, after those that are done and before those that wait. */
+  readonly #inputs: Input[] = [];
+  readonly #errors: unknown[] = [];
+  readonly #closed: Promise<void>;
+  #beginClosing!: () => void;
+  #cancelTick: Cancel;
+  #isRunning = true;
+
+  /** Starts from the result of the reducer's `start`. Calls `onClosed` once the storage is closed. */
+  constructor(settings: Settings, replica: Replica, [node, outbox]: Step, onClosed: () => void) {
+    this.#settings = settings;
+    this.#network = new Network(settings);
+    this.driver = new Driver(node, replica, settings, this.#network);
+    this.requests = new Requests(settings, {
+      leader: () => this.leader,
+      sendFailure: () => this.#network.sendFailure,
+      requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
+    });
+    this.driver.carryOut(outbox);
+    this.#cancelTick = this.#scheduleTick();
+    this.#closed = new Promise<void>((resolve) => this.#beginClosing = resolve)
+      .then(() => this.driver.writes.close().catch(this.#fail))
+      .then(onClosed);
+    this.stopped = this.#closed.then(() => {
+      const [cause] = this.#errors;
+      if (this.#errors.length > 0) throw new Error(`Node ${settings.id} has stopped. ${reasonOf(cause)}`, { cause });
+    });
+  }
+
+  /** Returns whether the message is valid. If it must wait for a turn, only its form is known to be. */
+  receive(json: unknown): boolean {
+    const message = this.#network.decode(json);
+    if (message === null) return false;
+    this.#accept({ type: "Received", message });
+    return message !== this.#network.lastRefused;
+  }
+
+  close(): Promise<void> {
+    this.#isRunning = false;
+    this.#network.close();
+    this.#cancelTick();
+    try {
+      this.#reportLeader(O.none);
+    } catch (error) {
+      this.#errors.push(error);
+    }
+    this.requests.stop();
+    this.#beginClosing();
+    return this.#closed;
+  }
+
+  /**
+   * The reducer gets one message at a time, and each outbox is carried out before the next (rule 1). An input that arrives
+   * during a turn, for example from inside `send`, therefore waits until that turn has ended.
+   */
+  #accept(input: Input): void {
+    const inputs = this.#inputs;
+    inputs.push(input);
+    if (inputs.length > 1) return;
+    try {
+      for (let i = 0; i < inputs.length && this.#isRunning; i++) this.#takeTurn(inputs[i]);
+    } catch (error) {
+      this.#fail(error);
+    }
+    inputs.length = 0;
+  }
+
+  #takeTurn(input: Input): void {
+    const { driver, requests } = this;
+    this.#handle(input);
+    if (this.#isRunning) this.#reportLeader(driver.leader);
+    requests.resume();
+    driver.endTurn();
+    // The write starts last, so that it includes everything that this turn has produced.
+    driver.writes.flush(this.#written, this.#fail);
+  }
+
+  #handle(input: Input): void {
+    switch (input.type) {
+      case "Tick":
+        return this.driver.tick();
+      case "Received":
+        return this.#handleMessage(input.message);
+      case "Written":
+        return this.driver.deliver(input.messages);
+      case "Requested": // every turn starts the new requests
+        return;
+    }
+  }
+
+  #handleMessage(message: PeerMessage): void {
+    // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
+    if (this.driver.writes.isFull) return;
+    const [first] = this.driver.give(message);
+    if (first?.type === "Refused") this.#network.refuse(message, first.reason);
+  }
+
+  #scheduleTick(): Cancel {
+    return this.#settings.clock.after(this.#settings.tickMs, () => {
+      this.#cancelTick = this.#scheduleTick();
+      this.#accept({ type: "Tick" });
+    });
+  }
+
+  #reportLeader(leader: O.Option<HostLeader>): void {
+    if (SAME_LEADER.equals(this.leader, leader)) return;
+    this.leader = leader;
+    Promise.resolve(this.#settings.onLeaderChange(leader)).catch((error) => {
+      // After a normal close, `stopped` may already have resolved, so only the runtime can still report the error.
+      if (!this.#isRunning && this.#errors.length === 0) throw error;
+      this.#fail(error);
+    });
+  }
+
+  readonly #written = (messages: Persist["then"]): void => this.#accept({ type: "Written", messages });
+
+  readonly #fail = (error: unknown): void => {
+    this.#errors.push(error);
+    this.close();
+  };
+}
