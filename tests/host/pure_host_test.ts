@@ -2,13 +2,13 @@ import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { DEFAULT_OPTIONS, NO_MEMBERS, type Outbox } from "../../core/mod.ts";
 import {
+  bootHost,
   drainHost,
   EMPTY_DISK,
   type Host,
   type Machine,
   makeSnapshot,
   runEffects,
-  startHost,
   tell,
 } from "../../effects/host/pure_host.ts";
 import { right } from "../support/either.ts";
@@ -16,7 +16,7 @@ import { right } from "../support/either.ts";
 const INITIAL: Machine = { index: 0, term: 0, configuration: { ...NO_MEMBERS, voters: [1] } };
 
 function started(disk = EMPTY_DISK, machine = INITIAL): readonly [Host, Outbox] {
-  return right(startHost({ id: 1, options: DEFAULT_OPTIONS }, disk, machine));
+  return right(bootHost({ id: 1, options: DEFAULT_OPTIONS }, disk, machine));
 }
 
 describe("The in-memory host", () => {
