@@ -5,8 +5,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RequestedTransfer, TransferVerdict } from "../../../../core/leadership/requested_transfer.ts";
-import type { Ticket } from "../../../../core/message.ts";
-import type { Rejected } from "../../../../core/outbox.ts";
+import type { Resign, Ticket } from "../../../../core/message.ts";
+import type { Rejected, RejectReason } from "../../../../core/outbox.ts";
+import { stepResign } from "../../../../core/succession.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import { type Requests, Waiter } from "../requests/requests.ts";
@@ -25,12 +26,15 @@ interface Transfer {
   readonly waiter: Waiter<NodeId>;
   /** How long the poll before it has taken. Once the poll has ended, the caller's deadline moves by that time. */
   pollMs: number;
+  /** Earlier requests for the same successor, whose poll this request has ended. They fail if this one fails. */
+  readonly joined: Transfer[];
 }
 
 /** A request whose targets have not answered yet. The reducer does not know of it. */
 interface Polling {
   readonly request: RequestedTransfer;
-  readonly waiter: Waiter<NodeId>;
+  readonly ticket: Ticket;
+  readonly transfer: Transfer;
   readonly ended: AbortController;
 }
 
@@ -55,10 +59,20 @@ export class Transfers {
   ): Promise<Either<ProposeError, NodeId>> {
     const { engine, requests, signal } = this.#parts;
     if (signal.aborted) return Promise.resolve(E.left(requests.rejected("Aborted")));
-    const [ticket, { waiter }] = this.#add(to, reason, options);
-    if (O.isNone(to) || engine.node.configuration.voters.includes(to.value)) this.#replacePolling();
-    this.#start(ticket, to, among);
-    return waiter.answered;
+    const [ticket, transfer] = this.#add(to, reason, options);
+    const candidates = this.#preferPolledTarget(among);
+    if (O.isNone(to) || engine.node.configuration.voters.includes(to.value)) {
+      this.#takeOverPolling(transfer, this.#successor(ticket, to, candidates));
+    }
+    this.#start(ticket, to, candidates);
+    return transfer.waiter.answered;
+  }
+
+  /** A resignation that cannot wait, as at a shutdown, goes to the target that is being polled, if it is a candidate. */
+  #preferPolledTarget(among: Option<readonly NodeId[]>): Option<readonly NodeId[]> {
+    const target = O.toUndefined(this.#polling?.request.to ?? O.none);
+    const candidates = O.toUndefined(among) ?? this.#parts.engine.node.configuration.voters;
+    return target !== undefined && candidates.includes(target) ? O.some([target]) : among;
   }
 
   /**
@@ -78,24 +92,49 @@ export class Transfers {
     }
     const [ticket, transfer] = this.#add(request.to, reason, options);
     const { waiter } = transfer;
-    this.#replacePolling();
-    const { ended } = this.#polling = { request, waiter, ended: new AbortController() };
+    this.#takeOverPolling(transfer, this.#successor(ticket, request.to, this.#candidatesOf(request)));
+    const { ended } = this.#polling = { request, ticket, transfer, ended: new AbortController() };
     const startedAt = clock.now();
     const polled = poll(ended.signal).then((verdict) => {
       if (O.isNone(verdict) || ended.signal.aborted || signal.aborted) return;
       this.#polling = undefined;
-      transfer.pollMs = clock.now() - startedAt;
-      if (verdict.value.type === "GiveUp") waiter.reject(requests.rejected("TransferTimedOut"));
+      for (const one of [transfer, ...transfer.joined]) one.pollMs = clock.now() - startedAt;
+      if (verdict.value.type === "GiveUp") this.#fail(transfer, "TransferTimedOut");
       else this.#start(ticket, request.to, verdict.value.among);
     });
     await Promise.race([polled, waiter.answered]);
     return await waiter.answered;
   }
 
-  #replacePolling(): void {
-    this.#polling?.waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
+  /** Ends the poll in flight. As in the reducer, its request is replaced only if `next` has another successor. */
+  #takeOverPolling(next: Transfer, successor: NodeId | undefined): void {
+    if (this.#polling === undefined) return;
+    const { request, ticket, transfer } = this.#polling;
+    if (successor === this.#successor(ticket, request.to, this.#candidatesOf(request))) {
+      next.joined.push(...[transfer, ...transfer.joined].filter(({ waiter }) => waiter.waits));
+    } else this.#fail(transfer, "TransferReplaced");
+    this.#endPolling();
+  }
+
+  #endPolling(): void {
     this.#polling?.ended.abort();
     this.#polling = undefined;
+  }
+
+  /** The voter to which the reducer would transfer now. Its result is discarded, so the node does not change. */
+  #successor(ticket: Ticket, to: Option<NodeId>, among: Option<readonly NodeId[]>): NodeId | undefined {
+    if (O.isSome(to)) return to.value;
+    const [node] = stepResign(this.#parts.engine.node, resignation(ticket, among));
+    return node.role === "leader" ? O.toUndefined(node.own.transfer)?.transferee : undefined;
+  }
+
+  #candidatesOf({ removed }: RequestedTransfer): Option<readonly NodeId[]> {
+    const { voters } = this.#parts.engine.node.configuration;
+    return removed.length === 0 ? O.none : O.some(voters.filter((id) => !removed.includes(id)));
+  }
+
+  #fail(transfer: Transfer, reason: RejectReason): void {
+    for (const { waiter } of [transfer, ...transfer.joined]) waiter.reject(this.#parts.requests.rejected(reason));
   }
 
   #add(to: Option<NodeId>, reason: string, options: RequestOptions): readonly [Ticket, Transfer] {
@@ -105,7 +144,7 @@ export class Transfers {
       () => ({ type: "Timeout" }),
     );
     const ticket = engine.ticket();
-    const transfer = { to, reason, waiter, pollMs: 0 };
+    const transfer: Transfer = { to, reason, waiter, pollMs: 0, joined: [] };
     this.#transfers.set(ticket, transfer);
     return [ticket, transfer];
   }
@@ -114,7 +153,7 @@ export class Transfers {
     const { engine, leaderWork } = this.#parts;
     if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
     else {
-      engine.step({ type: "Resign", ticket, ...O.isSome(among) && { among: among.value } });
+      engine.step(resignation(ticket, among));
       leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
     }
   }
@@ -130,7 +169,7 @@ export class Transfers {
     if (transfer === undefined) return;
     this.#transfers.delete(ticket.value);
     if (reason === "AlreadyLeader") transfer.waiter.resolve(this.#parts.identity.id);
-    else transfer.waiter.reject(this.#parts.requests.rejected(reason));
+    else this.#fail(transfer, reason);
   }
 
   /** Settles the transfers once another node is known to lead. */
@@ -144,7 +183,7 @@ export class Transfers {
       if (O.isNone(to) || node.lead.value === to.value) waiter.resolve(node.lead.value);
       else waiter.reject(this.#parts.requests.rejected("TransferReplaced"));
     }
-    this.#replacePolling();
+    this.#endPolling();
   }
 
   /** A shutdown does not wait for members that have gone. */
@@ -157,15 +196,20 @@ export class Transfers {
 
   /** Times out overdue transfers. */
   expire(now: number): void {
-    for (const [ticket, { pollMs, waiter }] of this.#transfers) {
+    for (const [ticket, { joined, pollMs, waiter }] of this.#transfers) {
       if (waiter.deadline + pollMs <= now) waiter.reject({ type: "Timeout" });
-      if (!waiter.waits && waiter !== this.#polling?.waiter) this.#transfers.delete(ticket);
+      const isAwaited = waiter.waits || joined.some((earlier) => earlier.waiter.waits);
+      if (!isAwaited && ticket !== this.#polling?.ticket) this.#transfers.delete(ticket);
     }
   }
 
   close(message: string): void {
     for (const { waiter } of this.#transfers.values()) waiter.reject({ type: "Unknown", message });
   }
+}
+
+function resignation(ticket: Ticket, among: Option<readonly NodeId[]>): Resign {
+  return { type: "Resign", ticket, ...O.isSome(among) && { among: among.value } };
 }
 
 function isSame(a: RequestedTransfer, b: RequestedTransfer): boolean {

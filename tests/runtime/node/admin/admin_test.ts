@@ -82,6 +82,52 @@ clusterTest("a transfer starts although its caller keeps giving up and asking ag
   assertEquals(cluster.node(3).status().role, "leader");
 });
 
+for (const isSilent of [false, true]) {
+  const name = `a leader that closes during a poll ${isSilent ? "avoids a silent" : "keeps its"} target`;
+  clusterTest(name, LONG, async (cluster) => {
+    cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
+    if (isSilent) cluster.isolate(3);
+    await cluster.clock.advance(5_000);
+    const outcome = cluster.node(1).transferLeadership(3);
+    await cluster.clock.advance(5);
+    await cluster.waitFor(cluster.node(1).close());
+    await cluster.clock.advance(1_000);
+    assertEquals(cluster.node(isSilent ? 2 : 3).status().role, "leader");
+    if (isSilent) assertObjectMatch(left(await outcome), { reason: "TransferReplaced" });
+    else assertEquals(right(await outcome), 3);
+  });
+}
+
+// Without a target, node 1 chooses node 2.
+for (
+  const [first, second, outcomes] of [
+    [undefined, 2, [2, 2]],
+    [2, undefined, [2, 2]],
+    [undefined, 3, ["TransferReplaced", 3]],
+    [3, undefined, ["TransferReplaced", 2]],
+    [undefined, 1, ["TransferReplaced", 1]],
+  ] as const
+) {
+  const name = `a transfer to ${first ?? "any voter"} that is followed by one to ${second ?? "any voter"}`;
+  clusterTest(`${name} gives ${outcomes[0]}`, {}, async (cluster) => {
+    cluster.network.set({ minDelayMs: 10, maxDelayMs: 10 });
+    const results = await cluster.waitFor(
+      Promise.all([first, second].map((to) => cluster.node(1).transferLeadership(to))),
+    );
+    assertEquals(results.map((result) => result._tag === "Right" ? result.right : Object(result.left).reason), [
+      ...outcomes,
+    ]);
+  });
+}
+
+clusterTest("two requests for the same successor fail together", {}, async (cluster) => {
+  cluster.isolate(2);
+  const outcomes = [undefined, 2].map((to) => cluster.node(1).transferLeadership(to, { timeoutMs: 60_000 }));
+  for (const outcome of outcomes) {
+    assertObjectMatch(left(await cluster.waitFor(outcome)), { reason: "TransferTimedOut" });
+  }
+});
+
 // In 0.11.0, a transfer lasted for an election timeout, whatever the timeouts of its callers were.
 for (const [asked, repeats] of [[1, 0], [1, 1], [2, 0], [2, 1]]) {
   const name = `a transfer outlasts its timeout, if node ${asked} is asked ${repeats === 0 ? "once" : "twice"}`;
