@@ -25,18 +25,20 @@ interface StoredCluster {
 const ARCHIVE = "a8840fe6/host-files.tar.br";
 const test = testsThatNeed("read", "write");
 
-test("the JSON of a8840fe6's hosts decodes to the same values, and encodes to the same fields", () =>
-  withStored<StoredHost>(ARCHIVE, async (folder, { decoded }) => {
-    for (const [file, values] of Object.entries(decoded)) {
-      const lines = await linesOf(`${folder}/${file}`);
-      assertEquals(lines.length, values.length, file);
-      for (const [i, json] of lines.entries()) {
-        const [value, encoded] = roundTrip(json);
-        assertHas(value, values[i], `${file}:${i + 1}`);
-        assertHas(encoded, json, `${file}:${i + 1}, encoded again`);
+for (const archive of [ARCHIVE, "0a73b7c5/peers-started.tar.br"]) {
+  test(`the JSON in ${archive} decodes to the same values, and encodes to the same fields`, () =>
+    withStored<StoredHost>(archive, async (folder, { decoded }) => {
+      for (const [file, values] of Object.entries(decoded)) {
+        const lines = await linesOf(`${folder}/${file}`);
+        assertEquals(lines.length, values.length, file);
+        for (const [i, json] of lines.entries()) {
+          const [value, encoded] = roundTrip(json);
+          assertHas(value, values[i], `${file}:${i + 1}`);
+          assertHas(encoded, json, `${file}:${i + 1}, encoded again`);
+        }
       }
-    }
-  }));
+    }));
+}
 
 test("the writes of a8840fe6's hosts fold to the same states, and a file that has lost one is refused", () =>
   withStored<StoredHost>(ARCHIVE, async (folder, { starts, voters }) => {

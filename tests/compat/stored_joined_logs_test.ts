@@ -55,7 +55,14 @@ landingTest(
     }),
 );
 
-for (const archive of ["ae84c822/verdicts-derived", "ae84c822/verdicts-saved", "0.12.0/verdicts-numbered"]) {
+for (
+  const archive of [
+    "ae84c822/verdicts-derived",
+    "ae84c822/verdicts-saved",
+    "0.12.0/verdicts-numbered",
+    "0a73b7c5/verdicts-numbered",
+  ]
+) {
   landingTest(
     `the logs in ${archive} keep their verdicts`,
     () =>

@@ -1,6 +1,6 @@
 /** RaftKV's data from bbe6f08 and later releases opens completely. Each cluster received every kind of write, before and after a snapshot. */
-import { assertEquals } from "@std/assert";
-import { readdirSync, readFileSync } from "node:fs";
+import { assertEquals, assertNotEquals } from "@std/assert";
+import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { httpServer } from "../../effects/kv/http/server.ts";
@@ -122,6 +122,26 @@ for (const name of ["ae84c822/killed-pending", "ae84c822/killed-restoring"]) {
       ),
   );
 }
+
+// Node 3 has acknowledged a snapshot that it could not load. It was killed while it waited, and again after a start.
+landingTest(
+  "a node of 0a73b7c5 that could not load its snapshot catches up, and does not pass for a copy of the data",
+  () =>
+    withStored<Pick<StoredData, "pairs"> & { states: readonly string[] }>(
+      "0a73b7c5/unloaded-snapshot.tar.br",
+      async (folder, { pairs, states }) => {
+        const members = [1, 2, 3].map((id): Member => ({ id, address: `127.0.0.1:${21_400 + id}`, store: "sqlite" }));
+        const cluster = Object.fromEntries(members.map(({ address, id }) => [id, address]));
+        for (const state of states) {
+          const copy = `${folder}/${state}-copy`;
+          cpSync(`${folder}/${state}/3`, copy, { recursive: true });
+          const recover = ["recover", "--force-new-cluster", "--yes", "--id", "3", "--data", copy];
+          assertNotEquals(await main(recover, new CapturedOutput()), 0, state);
+          await verifyCluster(`${folder}/${state}`, cluster, members, { pairs, keyed: [], repairs: 3 });
+        }
+      },
+    ),
+);
 
 /** Starts the members on an in-memory network, verifies each replica, and returns their identities. */
 async function verifyCluster(
