@@ -22,8 +22,10 @@
  */
 import type { CommanderError } from "commander";
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { Problem } from "../runtime/problem.ts";
+import { BadInput } from "../runtime/input/bad_input.ts";
+import { Problem, reasonOf } from "../runtime/problem.ts";
 import type { Output } from "./terminal/output.ts";
 
 /** 0: success. 1: the command found a problem or failed. 2: invalid usage or input. */
@@ -40,12 +42,25 @@ export function exitCode(
   { json = false }: { readonly json?: boolean } = {},
 ): (command: TaskEither<Problem, ExitCode>) => Promise<ExitCode> {
   return async (command) => {
-    const ended = await command();
+    const ended = await command().catch(asMissingPermission);
     if (E.isRight(ended)) return ended.right;
     output.err(`error: ${ended.left.message}`);
     if (json) output.out(errorLine(ended.left));
-    return ended.left instanceof Failure ? 1 : 2;
+    return ended.left instanceof Failure && !lacksPermission(ended.left) ? 1 : 2;
   };
+}
+
+/**
+ * A missing permission is invalid usage, wherever a command meets it. Only Deno's message identifies it, because a refused
+ * import is a plain `TypeError`, and commands quote the message in their own problems.
+ */
+function lacksPermission(error: unknown): boolean {
+  return /Requires .*, run again with the --allow-\w+ flag/.test(reasonOf(error));
+}
+
+function asMissingPermission(error: unknown): Either<Problem, never> {
+  if (!lacksPermission(error)) throw error;
+  return E.left(new BadInput(`Deno has refused a permission. ${reasonOf(error).split("\n")[0]}.`));
 }
 
 /** The exit code when commander ends the program: 0 after help or version, otherwise 2. */

@@ -28,7 +28,7 @@ import {
   fetchFromNode,
   schemeOf,
   TOKEN_ADVICE,
-  TOKEN_VARIABLE,
+  tokenFromEnvironment,
 } from "./client_token.ts";
 import { type BackupOptions, formatMembers, type RestoreOptions } from "./options.ts";
 import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
@@ -77,7 +77,7 @@ function defaultParts({ file, ...tls }: BackupOptions): BackupParts {
     disk: systemDisk(file.startsWith("/") ? "" : "."),
     clock: systemClock,
     ask: (url, headers, signal) => fetchFromNode(tls, url, { headers, signal }),
-    token: () => Deno.env.get(TOKEN_VARIABLE),
+    token: tokenFromEnvironment,
   };
 }
 

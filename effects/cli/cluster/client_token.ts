@@ -17,7 +17,17 @@ import { type Problem, reasonOf } from "../../runtime/problem.ts";
 export const TOKEN_VARIABLE = "RAFTFOLD_TOKEN";
 
 /** The advice for a 401 response. */
-export const TOKEN_ADVICE = `Pass the token with --token-file or in ${TOKEN_VARIABLE}.`;
+export const TOKEN_ADVICE = `Pass the token with --token-file or in ${TOKEN_VARIABLE}, which needs --allow-env.`;
+
+/** Reads the variable, for which Deno may prompt. If Deno refuses, it counts as unset, because a node may need no token. */
+export function tokenFromEnvironment(): string | undefined {
+  try {
+    return Deno.env.get(TOKEN_VARIABLE);
+  } catch (error) {
+    if (error instanceof Deno.errors.NotCapable) return undefined;
+    throw error;
+  }
+}
 
 /** Reads the token from the file at `path`, or from `token` if no path is given. */
 export function clientToken(

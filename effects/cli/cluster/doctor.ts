@@ -39,6 +39,7 @@ import {
   type TlsChoice,
   TOKEN_ADVICE,
   TOKEN_VARIABLE,
+  tokenFromEnvironment,
 } from "./client_token.ts";
 import type { DoctorOptions } from "./options.ts";
 import { isRoutineMove } from "../../runtime/findings/move_reasons.ts";
@@ -113,7 +114,7 @@ function systemParts(tls: TlsChoice): DoctorParts {
       return true;
     },
     timeout: (ms) => AbortSignal.timeout(ms),
-    token: () => Deno.env.get(TOKEN_VARIABLE),
+    token: tokenFromEnvironment,
   };
 }
 
@@ -275,7 +276,7 @@ export function status(
   return async () => {
     const urls = E.traverseArray((node: string) => baseUrl(node, tls))(nodes.length > 0 ? nodes : LOCAL_NODES);
     if (E.isLeft(urls)) return urls;
-    const token = clientToken(tokenFile, { clock: systemClock, token: () => Deno.env.get(TOKEN_VARIABLE) });
+    const token = clientToken(tokenFile, { clock: systemClock, token: tokenFromEnvironment });
     if (E.isLeft(token)) return token;
     const failures: string[] = [];
     let overview: ClusterStatus | undefined;
