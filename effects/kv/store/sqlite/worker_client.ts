@@ -10,20 +10,25 @@ import { StoreFailure } from "../store.ts";
 import { MODULE_URL, serveAt } from "./sqlite_worker.ts";
 import type { ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 
+type Environment = Record<string, string | undefined>;
+
+interface Connection {
+  readonly port: MessagePort;
+  readonly terminate: () => void;
+}
+
 /** Sends requests to the worker. Once the worker has failed, every call rejects. */
 export class WorkerClient {
-  readonly #terminate: () => void;
-  readonly #port: MessagePort;
+  #connection: Connection;
   /** Calls that await a reply, in request order. */
-  readonly #pending: { resolve(result: unknown): void; reject(error: Error): void }[] = [];
+  readonly #pending: { readonly request: WorkerRequest; resolve(result: unknown): void; reject(error: Error): void }[] =
+    [];
+  /** The environments to try if the worker cannot load. It is empty once the worker has replied. */
+  readonly #fallbacks = workerEnvironments();
   #failure: StoreFailure | null = null;
 
   constructor() {
-    const { port1, port2 } = new MessageChannel();
-    this.#port = port1;
-    // With `on("message")`, Deno would search every received byte for ports.
-    this.#port.onmessage = ({ data }: MessageEvent<WorkerReply>) => this.#receive(data);
-    this.#terminate = startWorker(port2, (error) => this.#fail(`The SQLite worker failed: ${error.message}`));
+    this.#connection = this.#connect();
   }
 
   /** Whether a call awaits its reply. */
@@ -33,18 +38,36 @@ export class WorkerClient {
 
   call<R extends WorkerRequest>(request: R, transfer: ArrayBuffer[] = []): Promise<ResultOf<R["type"]>> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
-    this.#port.postMessage(request, transfer);
-    return new Promise((resolve, reject) => this.#pending.push({ resolve, reject }));
+    this.#connection.port.postMessage(request, transfer);
+    return new Promise((resolve, reject) => this.#pending.push({ request, resolve, reject }));
   }
 
   /** Stops the worker immediately and rejects pending calls. */
   terminate(): void {
-    this.#terminate();
-    this.#port.close();
+    this.#connection.terminate();
+    this.#connection.port.close();
     this.#fail("The store is closed.");
   }
 
+  #connect(): Connection {
+    const { port1: port, port2 } = new MessageChannel();
+    // With `on("message")`, Deno would search every received byte for ports.
+    port.onmessage = ({ data }: MessageEvent<WorkerReply>) => this.#receive(data);
+    return { port, terminate: startWorker(port2, this.#fallbacks.shift(), (error) => this.#restartOrFail(error)) };
+  }
+
+  /** A worker that could not load has served no request, so another one can get them all. */
+  #restartOrFail(error: Error): void {
+    if (this.#failure !== null || this.#fallbacks.length === 0) {
+      return this.#fail(`The SQLite worker failed: ${error.message}`);
+    }
+    this.#connection.port.close();
+    this.#connection = this.#connect();
+    for (const { request } of this.#pending) this.#connection.port.postMessage(request);
+  }
+
   #receive(reply: WorkerReply): void {
+    this.#fallbacks.length = 0;
     if (reply.type === "Done") this.#pending.shift()?.resolve(reply.result);
     else if (reply.type === "Corrupt") this.#pending.shift()?.reject(new StateCorruption(reply.message));
     else this.#fail(reply.message);
@@ -56,10 +79,26 @@ export class WorkerClient {
   }
 }
 
+/** The flags in `NODE_OPTIONS` that enable SQLite, or silence the warning that it is experimental. */
+const SQLITE_FLAGS = /(?<!\S)--(?:experimental-sqlite|no-warnings|disable-warning[= ]\S+)(?!\S)/g;
+
+/**
+ * The environments in which to start the worker, in order. Undefined inherits that of the process.
+ *
+ * Node runs the modules that `NODE_OPTIONS` preloads again in each worker, which fails if one listens on a port. So the
+ * worker gets them only if it cannot load without them, as under Yarn's Plug'n'Play.
+ */
+function workerEnvironments(): (Environment | undefined)[] {
+  if ("Deno" in globalThis) return [{}]; // Deno would prompt for a copy of the environment.
+  const options = process.env.NODE_OPTIONS;
+  if (!options) return [undefined];
+  return [{ ...process.env, NODE_OPTIONS: options.match(SQLITE_FLAGS)?.join(" ") ?? "" }, undefined];
+}
+
 const BUNDLED_WORKER = "sqlite_worker.js";
 
 /** Starts serving database requests on `port`. Returns a function that terminates the worker. */
-function startWorker(port: MessagePort, onError: (error: Error) => void): () => void {
+function startWorker(port: MessagePort, env: Environment | undefined, onError: (error: Error) => void): () => void {
   const url = workerUrl(MODULE_URL, (url) => mayRead(fileURLToPath(url)) && existsSync(url));
   if (url === null) {
     process.emitWarning(
@@ -73,9 +112,7 @@ function startWorker(port: MessagePort, onError: (error: Error) => void): () => 
     };
   }
   const worker = new Worker(url, {
-    // By default, a worker gets a copy of the environment, for which Deno would prompt. In Node, it may need
-    // `NODE_OPTIONS` to load SQLite, or to resolve packages under Yarn's Plug'n'Play.
-    ..."Deno" in globalThis && { env: {} },
+    env,
     workerData: { raftkvPort: port },
     transferList: [port as Transferable & MessagePort], // Node's types do not accept the web's MessagePort.
   });
