@@ -20,6 +20,7 @@ const RUNTIME_LAYERS = [
   "bytes.ts",
   "group_by.ts",
   "own_fields.ts",
+  "parts_of.ts",
   "realm.ts",
   "problem.ts",
   "version.ts",

@@ -4,6 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Durable } from "../../../core/start.ts";
 import { after } from "../../runtime/clock/clock.ts";
+import { partsOf } from "../../runtime/parts_of.ts";
 import { randomName, seededRandom, systemRandom } from "../../runtime/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
 import { definedOptions, refuse } from "../validate.ts";
@@ -155,22 +156,22 @@ async function shrink(
 ): Promise<Failure> {
   let attempts = 0;
   let repeatedActions = 0;
-  const keepIfFailing = async (candidate: readonly Action[]): Promise<void> => {
-    if (failure.cause instanceof StorageTimeout || ++attempts > MAX_SHRINK_ATTEMPTS) return;
-    if (repeatedActions > MAX_SHRINK_ACTIONS) return;
+  const isOver = (): boolean =>
+    failure.cause instanceof StorageTimeout || attempts >= MAX_SHRINK_ATTEMPTS || repeatedActions > MAX_SHRINK_ACTIONS;
+  /** Returns the candidate if it fails too, and otherwise null. */
+  const keepIfFailing = async (candidate: readonly Action[]): Promise<readonly Action[] | null> => {
+    if (isOver()) return null;
+    attempts++;
     repeatedActions += candidate.length;
     const found = await attempt(candidate);
-    if (found === null) return;
+    if (found === null) return null;
     actions = candidate;
     failure = found;
+    return candidate;
   };
   await keepIfFailing(actions.filter(({ kind }) => kind !== "reopen"));
-  // Remove the end and the start of a long sequence in chunks, because single actions would use up the attempts.
-  for (let size = actions.length >> 1; size > 0 && actions.length > ACTIONS_PER_SEQUENCE; size >>= 1) {
-    await keepIfFailing(actions.slice(0, -size));
-    await keepIfFailing(actions.slice(size));
-  }
-  for (let i = actions.length - 1; i >= 0; i--) await keepIfFailing(actions.toSpliced(i, 1));
+  const parts = partsOf(actions);
+  for (let next = parts.next(); !next.done && !isOver();) next = parts.next(await keepIfFailing(next.value));
   for (let i = 0; i < actions.length; i++) {
     if (actions[i].count > 1) await keepIfFailing(actions.with(i, { ...actions[i], count: 1 }));
     if (actions[i].variant !== 0) await keepIfFailing(actions.with(i, { ...actions[i], variant: 0 }));

@@ -1,5 +1,8 @@
 // Shortens a list while a predicate still holds, by delta debugging (ddmin; Zeller, "Yesterday, my program worked.
 // Today, it does not. Why?").
+import { partsOf } from "../../runtime/parts_of.ts";
+
+export { partsOf };
 
 /** Options for minimizing. */
 export interface MinimizeOptions {
@@ -73,19 +76,4 @@ export function minimizeWith<A>(
     }
   }
   return best;
-}
-
-/**
- * Yields candidates, removing ever smaller chunks of `list`. Pass back the part of each that suffices, or null to
- * reject it. A generator can serve both synchronous and asynchronous callers.
- */
-export function* partsOf<A>(list: readonly A[]): Generator<readonly A[], void, readonly A[] | null> {
-  let best = list;
-  for (let size = best.length; size >= 1; size = Math.floor(size / 2)) {
-    for (let at = 0; at < best.length;) {
-      const enough = yield best.toSpliced(at, size);
-      if (enough === null) at += size;
-      else best = enough;
-    }
-  }
 }
