@@ -16,10 +16,10 @@ import * as raft from "@raftfold/raftfold/core";
 import { startHost } from "@raftfold/raftfold/host";
 import { openFile } from "./host/file_storage.ts";
 import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
-import { portOf, sendToPeer } from "./host/peers.ts";
+import { bypassProxy, portOf, sendToPeer } from "./host/peers.ts";
 import { handle } from "./host/server.ts";
 
-const USAGE = "Usage: [SNAPSHOT_EVERY=10000] host.ts ID [--new] [--record] [--numbered]";
+const USAGE = "Usage: [SNAPSHOT_EVERY=ENTRIES] host.ts ID [--new] [--record] [--numbered]";
 const FIRST_VOTERS = [1, 2, 3];
 
 /** Returns a `step` that also logs its input. All runs of a node append to one file, where `replay` sees its restarts. */
@@ -33,10 +33,11 @@ async function recordingStep(id: number, numbered: boolean): Promise<typeof raft
 
 async function main(): Promise<void> {
   const id = Number(Deno.args[0]);
-  const snapshotEvery = Number(Deno.env.get("SNAPSHOT_EVERY") ?? 10_000);
-  if (!(id >= 1 && snapshotEvery >= 1)) throw new Error(USAGE);
+  const snapshotEvery = Deno.env.get("SNAPSHOT_EVERY");
+  if (!(id >= 1 && Number(snapshotEvery ?? 1) >= 1)) throw new Error(USAGE);
+  bypassProxy();
 
-  // Listening comes before opening the file, so that a second process with this id fails without touching it.
+  // Listening comes before opening the file, so that a new node whose port is taken can be started with --new again.
   const started = Promise.withResolvers<KeyValueHost>();
   Deno.serve(
     { hostname: "127.0.0.1", port: portOf(id) },
@@ -50,7 +51,8 @@ async function main(): Promise<void> {
     storage: await openFile(`node-${id}.jsonl`, { isNew: Deno.args.includes("--new") }),
     send: sendToPeer,
     machine: keyValueMachine,
-    snapshotEvery: Math.ceil(snapshotEvery),
+    // Without this option, the host also considers the sizes of the log and of the last snapshot.
+    ...snapshotEvery === undefined ? {} : { snapshotEvery: Math.ceil(Number(snapshotEvery)) },
     step: numbered || Deno.args.includes("--record") ? await recordingStep(id, numbered) : raft.step,
   });
   started.resolve(host);

@@ -9,13 +9,15 @@ import { waitFor } from "../support/wait.ts";
 
 releaseTest("processes of the example host survive kills and a torn write, and new members catch up", async () => {
   const cwd = tempDirectory();
-  const addresses = freeAddresses(5);
+  const [unusedAddress, ...addresses] = freeAddresses(6);
+  // The nodes must reach each other although the proxy does not work.
+  const withProxy = { HTTP_PROXY: `http://${unusedAddress}`, NO_PROXY: "", no_proxy: "" };
   const ports = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));
   const path = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
   const program = ["run", "-qA", "--config", path("deno.json"), path("docs/examples/host.ts")];
   const running = new Map<number, Deno.ChildProcess>();
   const start = (id: number, ...flags: string[]) => {
-    const env = { ...ports, SNAPSHOT_EVERY: "25000" };
+    const env = { ...ports, ...withProxy, SNAPSHOT_EVERY: "25000" };
     running.set(id, spawnProcess(Deno.execPath(), [...program, `${id}`, ...flags], { cwd, env, stderr: "null" }));
   };
   const kill = async (id: number) => {

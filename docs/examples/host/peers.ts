@@ -10,6 +10,14 @@ export function portOf(id: number): number {
   return Number(Deno.env.get(`PORT_${id}`) ?? 7100 + id);
 }
 
+/** Deno would send even WebSockets on loopback to HTTP_PROXY, where they would fail without an error. */
+export function bypassProxy(): void {
+  const names = ["NO_PROXY", "no_proxy"];
+  if (names.some((variable) => Deno.permissions.querySync({ name: "env", variable }).state !== "granted")) return;
+  const hosts = names.map((name) => Deno.env.get(name)).find(Boolean) ?? "";
+  if (hosts !== "*") Deno.env.set("NO_PROXY", `127.0.0.1,${hosts}`);
+}
+
 const sockets = new Map<number, WebSocket>();
 
 /** Drops the message if the peer is down or slow, because Raft repeats what is lost. */
