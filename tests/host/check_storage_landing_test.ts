@@ -1,5 +1,7 @@
 // `checkStorage` passes the example's storages, and catches the mistakes that are planted in them.
 import { assert, assertEquals, assertLessOrEqual, assertMatch, assertRejects } from "@std/assert";
+import { spy } from "@std/testing/mock";
+import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import { openFile } from "../../docs/examples/host/file_storage.ts";
 import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
@@ -76,6 +78,14 @@ landingTest("checkStorage passes the example's storages, and one that stores Per
   }));
   for (const open of [openFile, openSqlite]) assertEquals(await checkInDirectory(open), undefined);
   assertEquals(await checkStorage(ofPersists, { seed: 2, sequences: times(500, 5) }), undefined);
+});
+
+landingTest("the example's SQLite storage flushes the drive's cache on macOS", () => {
+  using exec = spy(DatabaseSync.prototype, "exec");
+  const storage = openSqlite(`${tempDirectory()}/node.db`, { isNew: true });
+  const settings = exec.calls[0].self?.prepare("SELECT * FROM pragma_fullfsync, pragma_checkpoint_fullfsync").get();
+  storage.close?.();
+  assertEquals({ ...settings }, { fullfsync: 1, checkpoint_fullfsync: 1 });
 });
 
 landingTest("checkStorage catches records that are sorted by their numbers as strings", async () => {

@@ -2,6 +2,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
 import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundleSource, codeBlocksOf } from "./manual_programs.ts";
 import { inBrowser } from "../replay/viewer/browser.ts";
 import { waitFor } from "../support/wait.ts";
 import { RELEASE } from "../support/tiers.ts";
@@ -62,4 +63,52 @@ Deno.test({
     await tabs[0].evaluate("checkDatabase()");
     assertEquals(errors, []);
   }, { opensViewer: false }),
+});
+
+Deno.test({
+  ...RELEASE,
+  ...inBrowser(
+    "the guide's workers replace a closed leader, although the timers of their tabs never fire",
+    async (page) => {
+      const [worker, tab] = codeBlocksOf("docs/guides/own-host.md", "In a browser");
+      const files: Record<string, { contentType: string; body: string }> = {
+        "/": { contentType: "text/html", body: "<title>starting</title>" },
+        "/worker.js": { contentType: "text/javascript", body: await bundleSource(worker, "--platform=browser") },
+        "/tab.js": { contentType: "text/javascript", body: await bundleSource(tab, "--platform=browser") },
+      };
+      await using context = await page.context().browser()!.newContext();
+      await context.route(
+        "**",
+        (route) => route.fulfill(files[new URL(route.request().url()).pathname] ?? { status: 404 }),
+      );
+      await context.addInitScript("window.setTimeout = window.setInterval = () => 0");
+      const openTab = async (id: number, isNew: boolean): Promise<Page> => {
+        const tab = await context.newPage();
+        await tab.goto("http://localhost/");
+        await tab.evaluate(`import("/tab.js").then(({ startTab }) => startTab(${id}, ${isNew}))`);
+        return tab;
+      };
+      const leaderOf = (tabs: readonly Page[]): Promise<Page> =>
+        waitFor("a leader", async () => tabs[(await Promise.all(tabs.map((tab) => tab.title()))).indexOf("leader")]);
+
+      const tabs = [await openTab(1, true), await openTab(2, true), await openTab(3, true)];
+      const first = await leaderOf(tabs);
+      await first.close();
+      const second = await leaderOf(tabs.filter((tab) => tab !== first));
+      await second.close();
+      // The remaining tab has no majority until the first node returns from its database.
+      await leaderOf([...tabs.filter((tab) => !tab.isClosed()), await openTab(tabs.indexOf(first) + 1, false)]);
+
+      // A page without HTTPS has no Web Locks.
+      const plain = await context.newPage();
+      await plain.goto("http://localhost/");
+      await plain.evaluate("delete Navigator.prototype.locks");
+      await assertRejects(
+        () => plain.evaluate('import("/worker.js").then(() => onmessage({ data: {} }))'),
+        Error,
+        "HTTPS",
+      );
+    },
+    { opensViewer: false },
+  ),
 });

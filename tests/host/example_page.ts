@@ -21,4 +21,4 @@ async function startNode(id: number, isNew: boolean) {
   return { host, propose, storedWrites };
 }
 
-Object.assign(globalThis, { checkDatabase: () => checkStorage(openDatabase), startNode });
+Object.assign(globalThis, { checkDatabase: () => checkStorage(openDatabase, { large: true }), startNode });

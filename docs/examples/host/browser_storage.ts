@@ -9,6 +9,9 @@ const WRITES = "writes";
  * that has lost its votes must not come back under its old id.
  */
 export async function openDatabase(name: string, { isNew }: { readonly isNew: boolean }): Promise<HostStorage> {
+  if (navigator.locks === undefined) {
+    throw new Error("This page has no Web Locks. Serve it over HTTPS or from localhost.");
+  }
   const unlock = await lock(name);
   try {
     return storageIn(await connect(name, isNew), unlock);
@@ -58,7 +61,7 @@ function storageIn(database: IDBDatabase, unlock: () => void): HostStorage {
 
 /**
  * Waits until no other tab runs this node. Two tabs with one id could vote twice in a term. Resolves with a function that
- * releases the lock, which the browser also does when the page closes.
+ * releases the lock, which the browser also does when the page closes or the user clears the site's data.
  */
 function lock(name: string): Promise<() => void> {
   return new Promise((resolve, reject) => {
