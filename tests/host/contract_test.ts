@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as raft from "../../core/mod.ts";
 import { foldPersists, peerMessageFor, type Persist } from "../../effects/host/mod.ts";
 import { Message, Node } from "../../effects/replay/message_log/mod.ts";
-import { drainHost, EMPTY_DISK, type Host, runEffects, startHost, tell } from "../../effects/host/pure_host.ts";
+import { bootHost, drainHost, EMPTY_DISK, type Host, runEffects, tell } from "../../effects/host/pure_host.ts";
 import { right } from "../support/either.ts";
 
 const FIRST = { index: 0, term: 0, configuration: raft.ofVoters(1, 2, 3) };
@@ -29,7 +29,7 @@ class Cluster {
   }
 
   restart(id: number, disk: Host["disk"]): void {
-    const [host, outbox] = right(startHost({ id, options: raft.DEFAULT_OPTIONS }, disk, FIRST));
+    const [host, outbox] = right(bootHost({ id, options: raft.DEFAULT_OPTIONS }, disk, FIRST));
     this.#finish(runEffects(host, outbox));
   }
 
