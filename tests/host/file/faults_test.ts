@@ -171,6 +171,19 @@ Deno.test("after an I/O error in any operation, the next start reads only what i
   }
 });
 
+Deno.test("of two processes that create the file at once, the second does not replace it", async () => {
+  const disk = memoryDisk();
+  const overtaken: Disk = {
+    ...disk,
+    lock(path) {
+      disk.open(NAME, { create: true }).write(new TextEncoder().encode(`${JSON.stringify(vote(1))}\n`), 0);
+      return disk.lock(path);
+    },
+  };
+  await assertRejects(() => open(overtaken, true), Error, "so this node is not new");
+  assertEquals(await readFrom(disk), [vote(1)]);
+});
+
 Deno.test("a storage refuses calls during a write, after a failed one, and after close", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, true);
