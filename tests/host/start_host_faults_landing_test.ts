@@ -11,6 +11,7 @@ import { right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
 import { isFullRun, times } from "../support/times.ts";
 import { HostCluster, type TextHost } from "./host_cluster.ts";
+import { captureWarnings } from "./sole_host.ts";
 
 const IDS = [1, 2, 3, 4, 5];
 const ROUNDS = 300;
@@ -118,4 +119,52 @@ landingTest("hosts with the same seed make the same run", async () => {
   const first = await run(5);
   assertGreater(first.history.length, 100);
   assertEquals(await run(5), first);
+});
+
+/**
+ * Node 3 starts late, behind a link on which a snapshot takes 2 to 5 s, and which loses some messages at first. The others
+ * write at 30 to 70 % of that link's rate. Returns whether node 3 then lags by under 2 s for 10 s on end. With 30 %
+ * of the link to spare, the queue of the first 10 s and its repetitions take up to two minutes.
+ */
+async function catchesUpOnSlowLink(seed: number) {
+  using _ = captureWarnings(); // some seeds lose four snapshots in a row
+  const padding = "x".repeat([50_000, 200_000, 600_000][seed % 3]);
+  await using cluster: HostCluster = new HostCluster([1, 2, 3], () => ({
+    snapshotEvery: [10, 40][seed % 2],
+    machine: { initial: `${padding} 0`, apply: (_, command) => [`${padding} ${parseInt(command)}`, 0] },
+  }), seed);
+  const between = (min: number, max: number) => min + cluster.random.next() * (max - min);
+  const commandBytes = padding.length / 25;
+  const bytesPerMs = padding.length / between(2_000, 5_000);
+  const heartbeatBytesPerMs = 1;
+  const envelopeBytes = 400; // of a command's two messages
+  const msPerCommand = (commandBytes + envelopeBytes) / ((bytesPerMs - heartbeatBytesPerMs) * between(0.3, 0.7));
+  const [latencyMs, diskMs] = [between(1, 100), between(1, 400)];
+  let linkFreeAt = 0;
+  cluster.delaysOf = (message) => {
+    if (message.to !== 3) return [message.from === 3 ? latencyMs : 1];
+    const now = cluster.clock.now();
+    if (now < 10_000 && cluster.random.next() < (message.type === "InstallSnapshot" ? 0.3 : 0.01)) return [];
+    linkFreeAt = Math.max(linkFreeAt, now) + JSON.stringify(message).length / bytesPerMs;
+    return [linkFreeAt - now + latencyMs];
+  };
+  cluster.writeMs = (id) => id === 3 ? diskMs : 1;
+  for (const id of [1, 2]) await cluster.start(id);
+  const leader = cluster.host(right(await cluster.until(cluster.host(1).waitForLeader())).id);
+  cluster.isolated.add(3);
+  let laggedAt = 10_000;
+  for (let count = 1; cluster.clock.now() < 200_000; count++) {
+    if (count === 100) await cluster.start(3).then(() => cluster.isolated.clear());
+    leader.propose(`${count} `.padEnd(count < 100 ? 0 : commandBytes));
+    await cluster.clock.advance(count < 100 ? 5 : msPerCommand);
+    cluster.sent.length = cluster.writes.length = 0;
+    const applied = Number(cluster.running.get(3)?.state.slice(padding.length) ?? 0);
+    if ((count - applied) * msPerCommand > 2_000) laggedAt = Math.max(laggedAt, cluster.clock.now());
+    if (cluster.clock.now() > laggedAt + 10_000) return true;
+  }
+  return false;
+}
+
+landingTest("a follower catches up under steady writes if its link is faster than they are", async () => {
+  for (let seed = 1; seed <= times(100, 4); seed++) assert(await catchesUpOnSlowLink(seed), `seed ${seed}`);
 });

@@ -28,7 +28,10 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
   readonly onLeaderChange?: (leader: Option<HostLeader>) => unknown;
   /** The milliseconds between ticks. Without a leader, an election starts after 10 to 20 ticks. Default: 100. */
   readonly tickMs?: number;
-  /** The number of entries between snapshots, or `Infinity`. Default: 10,000. */
+  /**
+   * The number of entries between snapshots, or `Infinity`. By default, a snapshot is taken after 10,000 entries or 32 MiB,
+   * but only once the new entries are as large as the last snapshot.
+   */
   readonly snapshotEvery?: number;
   /**
    * The reducer's options. Those that need leases, forwarding or reports of health are refused. By default, `preVote`,

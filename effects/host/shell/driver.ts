@@ -2,7 +2,7 @@
 // `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
 // stops the host.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { Entry } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
@@ -10,15 +10,15 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
+import { CatchUp } from "./catch_up.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import type { Settings } from "./settings.ts";
+import { snapshotIndex, Snapshots } from "./snapshots.ts";
 import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
-/** The longest wait for the acknowledgement of a snapshot, in election timeouts. */
-const MAX_SNAPSHOT_TIMEOUTS = 32;
 
 export class Driver {
   node: Node;
@@ -35,15 +35,15 @@ export class Driver {
   readonly #network: Network;
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
-  /** For each peer that needs a snapshot, how often one was sent, and the tick at which the last one counts as lost. */
-  readonly #snapshotsSent = new Map<NodeId, { readonly count: number; readonly deadline: number }>();
-  #ticks = 0;
+  readonly #snapshots: Snapshots;
+  readonly #catchUp = new CatchUp();
 
   constructor(node: Node, replica: Replica, settings: Settings, network: Network) {
     this.node = node;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
+    this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery));
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
@@ -53,6 +53,12 @@ export class Driver {
   get leader(): O.Option<HostLeader> {
     const { lead, term } = this.node;
     return O.isSome(lead) ? O.some({ id: lead.value, term }) : O.none;
+  }
+
+  /** Like `give`, for a peer's message. */
+  receive(message: PeerMessage): Outbox {
+    this.#catchUp.heardFrom(message.from);
+    return this.give(message);
   }
 
   /** Steps the node with `message`, and then with all reports that follow from it. Returns the first outbox. */
@@ -87,26 +93,22 @@ export class Driver {
     // Without the offset, hosts that have the same seed would split their votes in every election.
     this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
     this.writes.storeCommit();
-    this.#ticks++;
-    for (const [peer, { deadline }] of this.#snapshotsSent) {
-      if (this.#ticks !== deadline) continue;
-      const before = this.node;
-      this.give({ type: "SnapshotStatus", peer, arrived: false });
-      // The report has no effect once the peer has acknowledged the snapshot.
-      if (this.node === before) this.#snapshotsSent.delete(peer);
-    }
+    this.#catchUp.tick(this.node);
   }
 
   /** Call after the requests have seen this turn's answers and results. */
   endTurn(): void {
     if (this.answers.size > 0) this.answers.clear();
     if (this.results.size > 0) this.results.clear();
+    this.#catchUp.review(this.node, this.#report);
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
-    const newEntries = this.applied.index - snapshotIndex(this.node);
-    if (newEntries >= (this.isSnapshotWanted ? 1 : this.#settings.snapshotEvery)) this.#takeSnapshot();
+    const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
+    if (isWanted || this.#snapshots.isDue(this.node)) this.#takeSnapshot();
     this.isSnapshotWanted = false;
   }
+
+  readonly #report = (message: Message): void => void this.give(message);
 
   #step(message: Message): Outbox {
     const [node, outbox] = this.#settings.step(this.node, message);
@@ -129,6 +131,7 @@ export class Driver {
       case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
         this.replica.restore(effect.snapshot.data);
         this.applied = machineOf(effect.snapshot);
+        this.#snapshots.restored();
         this.#reports.push({ type: "SnapshotAvailable", ...effect.snapshot });
         break;
       case "SnapshotWanted": // a peer needs a newer snapshot (rule 7), which the end of the turn takes
@@ -153,15 +156,9 @@ export class Driver {
     }
   }
 
-  /** The leader sends a peer nothing more until it learns the outcome of its snapshot, so each gets a deadline (rule 3). */
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
-    else this.#network.send(message);
-    if (message.type !== "InstallSnapshot") return;
-    // The wait doubles with each copy, so that the copies of a large snapshot do not congest a slow link.
-    const count = this.#snapshotsSent.get(message.to)?.count ?? 0;
-    const wait = this.node.options.electionTick * Math.min(2 ** count, MAX_SNAPSHOT_TIMEOUTS);
-    this.#snapshotsSent.set(message.to, { count: count + 1, deadline: this.#ticks + wait });
+    else if (this.#catchUp.admit(this.node, message)) this.#network.send(message);
   }
 
   #apply(entry: Entry): void {
@@ -170,6 +167,7 @@ export class Driver {
     const isCommand = change === null && entry.data.length > 0;
     this.results.set(entry.index, { term: entry.term, reply: isCommand ? this.replica.apply(entry) : undefined });
     this.applied = applied;
+    this.#snapshots.applied(entry);
   }
 
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
@@ -177,13 +175,8 @@ export class Driver {
     const snapshot: Snapshot = { ...this.applied, data: this.replica.save() };
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });
-    // The entries since the previous snapshot stay in memory, for peers that lag a little.
-    const previousIndex = snapshotIndex(this.node);
+    const compact = this.#snapshots.taken(this.node, snapshot.data.length, this.#catchUp.neededIndexes(this.node));
     this.give({ type: "SnapshotAvailable", ...snapshot });
-    this.give({ type: "Compact", index: previousIndex });
+    this.give(compact);
   }
-}
-
-function snapshotIndex(node: Node): number {
-  return O.isSome(node.snapshot) ? node.snapshot.value.index : 0;
 }

@@ -3,9 +3,13 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
+import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
+import { formatValue } from "../../runtime/options/format_value.ts";
 import { peerMessageFor } from "../codecs.ts";
 import type { Settings } from "./settings.ts";
+
+const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 
 export class Network {
   /** The last error of `send`, which may explain a timeout. */
@@ -34,11 +38,15 @@ export class Network {
   /** Accepts only a complete peer message for this node (rule 3), and returns null for anything else. */
   decode(json: unknown): PeerMessage | null {
     const { id } = this.#settings;
-    // On a broadcast channel, messages for other nodes are normal.
-    const isForPeer = (): boolean => isObject(json) && typeof json.to === "number" && json.to !== id;
-    const decoded = E.flattenW(E.tryCatch(() => isForPeer() ? E.right(null) : this.#codec.decode(json), String));
-    if (E.isLeft(decoded)) return this.#warn("Pass receive the parsed JSON that a peer's send was given.");
-    return decoded.right?.from === id ? this.#warn("Its sender has this node's id.") : decoded.right;
+    try {
+      // On a broadcast channel, messages for other nodes are normal.
+      if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
+      const decoded = this.#codec.decode(json);
+      if (E.isLeft(decoded)) return this.#warn(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
+      return decoded.right.from === id ? this.#warn("Its sender has this node's id.") : decoded.right;
+    } catch {
+      return this.#warn(PASS_JSON); // reading it has thrown
+    }
   }
 
   /** The reducer refuses a message that no correct sender produces, and stays unchanged (rule 9). */
@@ -57,4 +65,13 @@ export class Network {
     this.#hasWarned = true;
     return null;
   }
+}
+
+/** Names the type and the field. The decoder's own message would quote the value, which may be part of a command. */
+function describeInvalid(json: unknown, errors: t.Errors): string {
+  if (!isObject(json)) return `It must be an object, got a value of type ${json === null ? "null" : typeof json}.`;
+  const error = deepestError(errors);
+  const path = pathOf(error);
+  const why = path === "" ? error.message : `"${path}" is ${error.value === undefined ? "missing" : "invalid"}`;
+  return `Its type is ${formatValue(json.type)}: ${why}.`;
 }

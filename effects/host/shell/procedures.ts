@@ -1,5 +1,5 @@
-// What each kind of request does. `yield` waits for the next turn. Unlike `await`, it lets no message pass between a
-// check of the node and the step that relies on it.
+// What each kind of request does. `yield` waits in a queue of requests.ts, for a later turn. Unlike `await`, it lets no
+// message pass between a check of the node and the step that relies on it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
@@ -12,7 +12,8 @@ import { reasonOf } from "../../runtime/problem.ts";
 import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
 import type { Driver } from "./driver.ts";
-import { type Batch, failure, invalid, type Outcome, type Procedure } from "./requests.ts";
+import { failure, invalid, type Outcome } from "./failures.ts";
+import type { Batch, Procedure } from "./requests.ts";
 
 type MemberChanges = Parameters<RunningHost["changeMembers"]>[0];
 
@@ -31,32 +32,36 @@ const REJECTIONS: Partial<Record<RejectReason, HostFailure["type"]>> = {
 };
 
 export function* waitForLeader(driver: Driver): Procedure<HostLeader> {
-  while (O.isNone(driver.leader)) yield;
+  while (O.isNone(driver.leader)) yield "leader";
   return E.right(driver.leader.value);
 }
 
 export function* propose(driver: Driver, batch: Batch): Procedure<void> {
   // The entries could not be stored any earlier, and meanwhile the batch grows.
-  while (isLeader(driver) && driver.writes.isWriting) yield;
+  while (isLeader(driver) && driver.writes.isWriting) yield "write finished";
   const requests = [...batch.requests];
   batch.phase = "submitted";
   const appended = append(driver, batch, requests.map(({ data }) => proposal(data)));
   if (E.isLeft(appended)) return appended;
   const { index, term } = appended.right;
   // A later leader may keep only some of the entries.
-  for (const [i, request] of requests.entries()) request.finish(yield* outcomeOf(driver, { index: index + i, term }));
+  for (const [i, request] of requests.entries()) {
+    const entry = { index: index + i, term };
+    while (isPending(driver, entry)) yield "entry applied";
+    request.finish(outcomeOf(driver, entry));
+  }
   return E.right(undefined);
 }
 
 export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
-  while (isNewLeader(driver)) yield; // a sole voter would confirm the read before it knows the commit index (rule 11)
+  while (isNewLeader(driver)) yield "term begun"; // a sole voter would confirm the read before it knows the commit index (rule 11)
   if (!isLeader(driver)) return failure("NotLeader");
   batch.phase = "closed"; // a later read may follow a write that this index does not include
   driver.give({ type: "ReadIndex", ticket: batch.ticket, context: NO_BYTES });
-  while (!driver.answers.has(batch.ticket)) yield;
+  while (!driver.answers.has(batch.ticket)) yield "read confirmed";
   const answer = driver.answers.get(batch.ticket);
   if (answer?.type !== "ReadReady") return failure("NotLeader");
-  while (driver.applied.index < answer.index) yield;
+  while (driver.applied.index < answer.index) yield "read applied";
   return E.right(driver.replica.state);
 }
 
@@ -75,7 +80,7 @@ export function* changeMembers(
   changes: Outcome<readonly Change[]>,
 ): Procedure<ConfigurationIds> {
   if (E.isLeft(changes)) return changes;
-  while (isNewLeader(driver)) yield; // the reducer assumes that the unapplied entries contain a change
+  while (isNewLeader(driver)) yield "term begun"; // the reducer assumes that the unapplied entries contain a change
   if (!isLeader(driver)) return failure("NotLeader");
   // The reducer accepts a change only if no other is pending, so one that is valid now is not vetoed later.
   const change = { ...NO_CHANGE, changes: changes.right };
@@ -88,13 +93,13 @@ export function* changeMembers(
   // So far, only the leader may know of the commit. If it died now, the others would still need the votes of removed
   // members. A majority that stores one more entry stores the commit index with it.
   batch.phase = "confirming";
-  while (isLeader(driver) && isJoint(driver.node.configuration)) yield;
+  while (isLeader(driver) && isJoint(driver.node.configuration)) yield "next turn";
   const members = copyIds(driver.applied.configuration);
   const confirmation = commit(driver, batch, proposal(NO_BYTES));
   while (isLeader(driver)) {
     const { done, value } = confirmation.next();
     if (done) return E.isLeft(value) ? value : E.right(members);
-    yield;
+    yield "next turn";
   }
   return failure("Unconfirmed");
 }
@@ -108,7 +113,7 @@ export function* transferLeadership(driver: Driver, batch: Batch, to: NodeId): P
   batch.phase = "submitted";
   driver.give({ type: "TransferLeader", ticket: batch.ticket, transferee: to });
   // The reducer answers only if the transfer fails.
-  while (isLeader(driver) && !driver.answers.has(batch.ticket)) yield;
+  while (isLeader(driver) && !driver.answers.has(batch.ticket)) yield "next turn";
   const leader = yield* waitForLeader(driver);
   return E.isRight(leader) && leader.right.id === to ? leader : failure("TransferFailed");
 }
@@ -117,13 +122,15 @@ export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
   const { index } = driver.applied;
   batch.phase = "submitted";
   driver.isSnapshotWanted = true;
-  while (driver.writes.storedSnapshot < index) yield;
+  while (driver.writes.storedSnapshot < index) yield "snapshot stored";
   return E.right(driver.writes.storedSnapshot);
 }
 
 function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
   const appended = append(driver, batch, [entry]);
-  return E.isLeft(appended) ? appended : yield* outcomeOf(driver, appended.right);
+  if (E.isLeft(appended)) return appended;
+  while (isPending(driver, appended.right)) yield "entry applied";
+  return outcomeOf(driver, appended.right);
 }
 
 /** Returns the position of the first entry. */
@@ -135,9 +142,13 @@ function append(driver: Driver, { ticket }: Batch, entries: readonly Proposal[])
   return E.left({ type: type ?? "NotLeader", mayTakeEffect: false });
 }
 
-/** Waits for an entry's reply. Terms never fall within a log, so an applied entry of a later term also ends the wait. */
-function* outcomeOf(driver: Driver, { index, term }: EntryId): Procedure<unknown> {
-  while (driver.applied.index < index && driver.applied.term <= term) yield;
+/** Terms never fall within a log, so an applied entry of a later term also ends the wait for an entry. */
+function isPending({ applied }: Driver, { index, term }: EntryId): boolean {
+  return applied.index < index && applied.term <= term;
+}
+
+/** The reply to an entry that has stopped pending in this turn. */
+function outcomeOf(driver: Driver, { index, term }: EntryId): Outcome<unknown> {
   const result = driver.results.get(index);
   if (result?.term === term) return E.right(result.reply);
   const isInSnapshot = result === undefined && index <= driver.applied.index;

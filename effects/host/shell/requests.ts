@@ -1,5 +1,8 @@
-// The requests that wait for their outcome: their batches, their limits, their deadlines and their failures. Each has a
-// deadline, because the reducer may never answer it (rule 8).
+// The requests that wait for their outcome.
+//
+// Requests of one kind that are made together form a *batch*, and share one *procedure*. A procedure that cannot
+// continue yields the name of what it waits for, and its batch joins that queue. Batches become ready in the order in
+// which they have joined a queue, so a turn resumes only the first of each, however many are waiting.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
@@ -8,6 +11,8 @@ import { hasMethod } from "../../runtime/options/types.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
+import { Deadline, type Limits } from "./deadlines.ts";
+import { failure, invalid, MESSAGES, type Outcome } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 
 const MAX_WAITING_REQUESTS = 100_000;
@@ -15,38 +20,32 @@ const MAX_WAITING_BYTES = 64 * 2 ** 20;
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
 
-const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
-  NotLeader: "This node is not the leader. Send the request to the leader, or wait until there is one.",
-  InvalidRequest: "The request is invalid.",
-  Overloaded: "Too many requests are waiting. Try again later.",
-  ChangeInProgress: "Another membership change is in progress. Try again when it has finished.",
-  TransferInProgress: "Leadership is being transferred. Try again in a moment.",
-  TransferFailed: "The target has not become the leader. Check that it runs and can reach the other voters.",
-  Replaced: "A later leader has replaced the entry. Send the request to that leader.",
-  Unknown: "This node has received a snapshot in place of the entry. Read the state to learn the outcome.",
-  Unconfirmed: "The change is committed, but the new voters have not confirmed it. " +
-    "Repeat the request at their leader, and keep the removed nodes running until it succeeds.",
-  Timeout: "The request has timed out. Check that this node is a member, that it can reach a majority of the voters, " +
-    "and that its writes and theirs take much less than an election timeout.",
-  Aborted: "The request's signal was aborted.",
-  Stopped: "The host has stopped. If an error has caused that, `stopped` rejects with it.",
-};
+/** The queues, in the order in which a turn visits them. New batches come last, so they overtake no waiting one. */
+const WAITS = [
+  "leader",
+  "entry applied",
+  "read confirmed",
+  "read applied",
+  "snapshot stored",
+  "term begun",
+  "write finished",
+  "next turn", // this queue has no order, so all its batches are resumed
+] as const;
 
-export type Outcome<A> = E.Either<Pick<HostFailure, "type"> & Partial<HostFailure>, A>;
+export type Wait = typeof WAITS[number];
 
-/** It yields whenever it must wait, and is resumed in each turn. Its result ends the batch's remaining requests. */
-export type Procedure<A> = Generator<void, Outcome<A>>;
+/** Its result ends the batch's remaining requests. It may be resumed early, so it must check its condition in a loop. */
+export type Procedure<A> = Generator<Wait, Outcome<A>>;
 
 /** Makes a request, with the command or change that `encode` returns. If `encode` throws, the request is invalid. */
 export type Submit<A> = (options?: HostRequestOptions, encode?: () => Bytes) => Promise<E.Either<HostFailure, A>>;
 
-interface Request {
+export interface Request {
   readonly data: Bytes;
   /** Only the first call counts. */
   finish(outcome: Outcome<unknown>): void;
 }
 
-/** Requests that share one procedure. */
 export interface Batch {
   readonly ticket: Ticket;
   /** The requests that still wait, in order. */
@@ -54,6 +53,7 @@ export interface Batch {
   bytes: number;
   /** Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. */
   phase: "open" | "closed" | "submitted" | "confirming";
+  wait: Wait;
 }
 
 /** What the requests need from their host. */
@@ -70,7 +70,9 @@ const copyLeader = O.map((leader: HostLeader): HostLeader => ({ ...leader }));
 export class Requests {
   readonly #settings: Settings;
   readonly #host: RequestHost;
-  readonly #procedures = new Map<Batch, Procedure<unknown>>();
+  readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
+  readonly #defaultTimeoutMs: number;
+  #lastDeadline?: Deadline<Request>;
   #lastTicket = 0;
   #count = 0;
   #bytes = 0;
@@ -79,6 +81,7 @@ export class Requests {
   constructor(settings: Settings, host: RequestHost) {
     this.#settings = settings;
     this.#host = host;
+    this.#defaultTimeoutMs = Math.max(5 * settings.raft.electionTick * settings.tickMs, 5_000);
   }
 
   /** Returns a function whose calls share one procedure, until that procedure closes its batch or the batch is full. */
@@ -88,25 +91,38 @@ export class Requests {
       const admitted = this.#admit(options, encode);
       if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
       if (batch === undefined || !hasRoom(batch, admitted.right)) {
-        batch = { ticket: ++this.#lastTicket, requests: new Set(), bytes: 0, phase: "open" };
-        this.#procedures.set(batch, procedure(batch));
+        batch = { ticket: ++this.#lastTicket, requests: new Set(), bytes: 0, phase: "open", wait: "next turn" };
+        this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
-      return this.#wait(batch, admitted.right, options);
+      return this.#wait(batch, admitted.right, this.#deadlineFor(options));
     };
   }
 
   /** Call once in each turn. */
   resume(): void {
-    for (const [batch, procedure] of this.#procedures) {
-      const { done, value } = procedure.next();
-      if (done) finishAll(batch, value);
+    for (const [wait, queue] of this.#queues) {
+      if (queue.size === 0) continue;
+      for (const [batch, procedure] of queue) {
+        const { done, value } = procedure.next();
+        if (done) finishAll(batch, value);
+        else if (batch.requests.size === 0) continue;
+        else if (value !== wait) this.#move(batch, procedure, value);
+        else if (wait !== "next turn") break;
+      }
     }
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const batch of this.#procedures.keys()) finishAll(batch, failure("Stopped"));
+    const batches = [...this.#queues.values()].flatMap((queue) => [...queue.keys()]);
+    for (const batch of batches.sort((a, b) => a.ticket - b.ticket)) finishAll(batch, failure("Stopped"));
+  }
+
+  #move(batch: Batch, procedure: Procedure<unknown>, wait: Wait): void {
+    this.#queues.get(batch.wait)?.delete(batch);
+    this.#queues.get(wait)?.set(batch, procedure);
+    batch.wait = wait;
   }
 
   #admit(options?: HostRequestOptions, encode?: () => Bytes): Outcome<Bytes> {
@@ -123,26 +139,28 @@ export class Requests {
     }
   }
 
-  #wait<A>(batch: Batch, data: Bytes, options: HostRequestOptions = {}): ReturnType<Submit<A>> {
-    const { clock, raft, tickMs } = this.#settings;
-    const { signal, timeoutMs = Math.max(5 * raft.electionTick * tickMs, 5_000) } = options;
+  #deadlineFor(options?: HostRequestOptions): Deadline<Request> {
+    const limits: Limits = { signal: options?.signal, timeoutMs: options?.timeoutMs ?? this.#defaultTimeoutMs };
+    if (this.#lastDeadline?.accepts(limits)) return this.#lastDeadline;
     const earlierFailure = this.#host.sendFailure();
+    return this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
+      const sendFailure = this.#host.sendFailure();
+      request.finish(E.left({ type, ...type === "Timeout" && sendFailure !== earlierFailure && sendFailure }));
+    });
+  }
+
+  #wait<A>(batch: Batch, data: Bytes, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (outcome: Outcome<A>): void => {
         if (!batch.requests.delete(request)) return;
-        if (batch.requests.size === 0) this.#procedures.delete(batch);
+        if (batch.requests.size === 0) this.#queues.get(batch.wait)?.delete(batch);
         this.#count--;
         this.#bytes -= data.length;
-        cancelTimer?.();
-        signal?.removeEventListener("abort", abort);
+        deadline.remove(request);
         resolve(this.#complete(outcome, batch.phase));
       };
-      const abort = (): void => finish(failure("Aborted"));
-      const expire = (): void =>
-        finish(E.left({ type: "Timeout", ...this.#host.sendFailure() !== earlierFailure && this.#host.sendFailure() }));
       const request: Request = { data, finish };
-      const cancelTimer = timeoutMs === Infinity ? null : clock.after(timeoutMs, expire);
-      signal?.addEventListener("abort", abort);
+      deadline.add(request);
       batch.requests.add(request);
       batch.bytes += data.length;
       this.#count++;
@@ -157,14 +175,6 @@ export class Requests {
     const leader = copyLeader(this.#host.leader());
     return E.left({ type, mayTakeEffect, leader, message: MESSAGES[type], ...details });
   }
-}
-
-export function failure(type: HostFailure["type"]): Outcome<never> {
-  return E.left({ type });
-}
-
-export function invalid(message: string): Outcome<never> {
-  return E.left({ type: "InvalidRequest", message });
 }
 
 /** A batch whose requests have all ended has no procedure any more. */

@@ -11,11 +11,12 @@ import type { HostOptions } from "./api.ts";
 
 type GivenOptions = Omit<HostOptions, "machine">;
 
-export interface Settings extends Required<GivenOptions> {
+export interface Settings extends Required<Omit<GivenOptions, "snapshotEvery">> {
+  readonly snapshotEvery?: number;
   readonly raft: Options;
 }
 
-const DEFAULTS = { tickMs: 100, snapshotEvery: 10_000, raft: {}, clock: systemClock, random: systemRandom, step };
+const DEFAULTS = { tickMs: 100, raft: {}, clock: systemClock, random: systemRandom, step };
 
 const REQUIREMENTS: Readonly<Record<keyof HostOptions, readonly [string, (value: unknown) => boolean]>> = {
   id: ["a positive integer", isPositiveInteger],
@@ -25,7 +26,10 @@ const REQUIREMENTS: Readonly<Record<keyof HostOptions, readonly [string, (value:
   machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
   onLeaderChange: ["a function", isFunction],
   tickMs: ["a positive number", (ms) => Number.isFinite(ms) && Number(ms) > 0],
-  snapshotEvery: ["a positive integer or Infinity", (count) => count === Infinity || isPositiveInteger(count)],
+  snapshotEvery: [
+    "a positive integer or Infinity",
+    (count = Infinity) => count === Infinity || isPositiveInteger(count),
+  ],
   raft: ["an object", isObject],
   clock: ["a Clock, such as new SimulatedClock()", hasMethod("after")],
   random: ["a Random, such as seededRandom(1)", hasMethod("next")],

@@ -1,11 +1,13 @@
 // The small shell: one Raft node on the user's storage and network. This file starts it, and builds its public handle.
 //
 // - turns.ts takes each *input* (a tick, a message, a finished write, new requests), and handles it in one *turn*.
-// - driver.ts steps the reducer, and carries out its effects on the three parts below.
+// - driver.ts steps the reducer, and carries out its effects with the parts in the next four items.
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
 // - network.ts encodes and decodes messages.
 // - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
-// - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts).
+// - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
+// - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
+//   until it ends or its deadline does (deadlines.ts).
 import * as E from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { start } from "../../../core/start.ts";

@@ -130,7 +130,7 @@ export class Turns {
   #handleMessage(message: PeerMessage): void {
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
-    const [first] = this.driver.give(message);
+    const [first] = this.driver.receive(message);
     if (first?.type === "Refused") this.#network.refuse(message, first.reason);
   }
 

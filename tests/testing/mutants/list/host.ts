@@ -1,10 +1,10 @@
-// Mutants of `startHost`: one for each rule of the contract for hosts, and two for its requests.
+// Mutants of `startHost`: one for each rule of the contract for hosts, and some for its requests and snapshots.
 import type { Mutant } from "../mutant.ts";
 
-function caughtBy(test: string): Pick<Mutant, "area" | "detector" | "expected"> {
+function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant, "area" | "detector" | "expected"> {
   return {
     area: "shell",
-    detector: { by: "tests", file: "tests/host/start_host_test.ts", filter: test },
+    detector: { by: "tests", file: `tests/host/${file}`, filter: test },
     expected: [test],
   };
 }
@@ -29,8 +29,8 @@ export const HOST: readonly Mutant[] = [
   {
     name: "host-omits-snapshot-status",
     description: "A lost snapshot is never reported, so the leader never repeats it.",
-    file: "effects/host/shell/driver.ts",
-    find: 'this.give({ type: "SnapshotStatus", peer, arrived: false });',
+    file: "effects/host/shell/catch_up.ts",
+    find: 'report({ type: "SnapshotStatus", peer, arrived: false });',
     replace: "",
     ...caughtBy("startHost, rule 3:"),
   },
@@ -94,7 +94,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-reads-too-early",
     description: "A sole voter reads before it has committed an entry of its term.",
     file: "effects/host/shell/procedures.ts",
-    find: "while (isNewLeader(driver)) yield; // a sole",
+    find: 'while (isNewLeader(driver)) yield "term begun"; // a sole',
     replace: "// a sole",
     ...caughtBy("startHost, rule 11:"),
   },
@@ -113,5 +113,22 @@ export const HOST: readonly Mutant[] = [
     find: 'batch.phase = "confirming";',
     replace: "return E.right(driver.applied.configuration);",
     ...caughtBy("startHost: a confirmed change"),
+  },
+  {
+    name: "host-compacts-behind-sent-snapshot",
+    description: "The leader compacts the entries after a snapshot that is still on its way, as in baidu/braft#423.",
+    file: "core/host/snapshots.ts",
+    find: "needed.includes(index)",
+    replace: "false",
+    ...caughtBy("a follower catches up under steady writes", "start_host_faults_landing_test.ts"),
+  },
+  {
+    name: "host-repeats-every-probe",
+    description:
+      "The leader repeats a large probe for each response to a heartbeat, which congests a slow link for good.",
+    file: "core/host/catch_up.ts",
+    find: "if (isCopy && tick < before.value.repeatAt) return O.none;",
+    replace: "",
+    ...caughtBy("a follower catches up under steady writes", "start_host_faults_landing_test.ts"),
   },
 ];

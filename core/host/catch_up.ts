@@ -1,0 +1,101 @@
+// The decisions of `startHost` about a follower that is far behind: when a snapshot or a probe is sent again, and from
+// where the follower will continue. A message that is repeated too early competes with its own original for the link.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { positionOf } from "../configuration.ts";
+import { type NodeId, payloadSize } from "../entry.ts";
+import type { Append } from "../message.ts";
+import type { Node } from "../node.ts";
+import type { Progress } from "../progress.ts";
+import type { Snapshot } from "../snapshot.ts";
+
+/** A message with at most this much data is cheap enough to repeat whenever it may be lost. */
+const MAX_SMALL_BYTES = 4_096;
+/** The longest waits before a snapshot and a probe are sent again, in election timeouts. */
+const MAX_SNAPSHOT_TIMEOUTS = 32;
+const MAX_PROBE_TIMEOUTS = 4;
+
+/** A follower that the leader has sent a snapshot, until it has caught up. */
+export interface Transfer {
+  /** The indexes of the oldest snapshot that may still arrive and be continued from, and of the newest one. */
+  readonly indexes: readonly [oldest: number, newest: number];
+  /** The snapshots that were sent since the last acknowledgement. */
+  readonly copies: number;
+  /** The size of the newest one. */
+  readonly bytes: number;
+  /** The ticks until the newest one counts as lost. */
+  readonly ticksLeft: number;
+}
+
+/** The wait doubles with each copy, so that the copies of a large snapshot do not congest a slow link. */
+export function afterSending({ log, options }: Node, before: Option<Transfer>, { data, index }: Snapshot): Transfer {
+  const copies = O.isSome(before) ? before.value.copies : 0;
+  const oldest = copies > 0 && O.isSome(before) ? before.value.indexes.find((one) => log.knows(one)) : undefined;
+  const ticksLeft = options.electionTick * Math.min(2 ** copies, MAX_SNAPSHOT_TIMEOUTS);
+  return { indexes: [oldest ?? index, index], copies: copies + 1, bytes: data.length, ticksLeft };
+}
+
+/**
+ * Heartbeats queue up behind a large snapshot, and loading it blocks the follower. Silence is therefore no sign that it
+ * is lost, so the last election timeout of the wait counts only the ticks in which the follower has answered.
+ */
+export function afterTick({ options }: Node, transfer: Transfer, hasAnswered: boolean): Transfer {
+  const { bytes, ticksLeft } = transfer;
+  const counts = hasAnswered || bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick;
+  return counts ? { ...transfer, ticksLeft: ticksLeft - 1 } : transfer;
+}
+
+/**
+ * - `Over`: the follower has caught up or left, or the node no longer leads.
+ * - `Acknowledged`: the follower has the newest snapshot.
+ * - `Lost`: the reducer waits for a snapshot whose time is up.
+ */
+export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: Transfer): TransferStatus {
+  const progress = progressOf(node, peer);
+  if (O.isNone(progress)) return "Over";
+  const { match, state } = progress.value;
+  if (state !== "snapshot" && match >= node.applied) return "Over";
+  if (match >= indexes[1]) return "Acknowledged";
+  return state === "snapshot" && ticksLeft <= 0 ? "Lost" : "InFlight";
+}
+
+export type TransferStatus = "Over" | "Acknowledged" | "Lost" | "InFlight";
+
+/** The indexes from which the follower may continue. */
+export function neededBy(node: Node, peer: NodeId, { indexes }: Transfer): readonly number[] {
+  const progress = progressOf(node, peer);
+  return O.isNone(progress) ? [] : indexes.map((index) => Math.max(index, progress.value.match));
+}
+
+/** The last large `Append` with which the leader has searched for the end of a follower's log. */
+export interface Probing {
+  readonly term: number;
+  /** The index before its entries. */
+  readonly prev: number;
+  /** The tick from which it may be sent again. */
+  readonly repeatAt: number;
+  /** The ticks between that one and the last sending. */
+  readonly wait: number;
+}
+
+/**
+ * The reducer repeats a probe for every response to a heartbeat. On a congested link, the responses of many seconds arrive
+ * before the probe does, so its copies would add more to the queue than the link can carry.
+ */
+export function isLargeProbe(node: Node, { entries, to }: Append): boolean {
+  const progress = progressOf(node, to);
+  return O.isSome(progress) && progress.value.state === "probe" && payloadSize(entries) > MAX_SMALL_BYTES;
+}
+
+/** Returns none if the large probe `append` must be dropped. The wait between copies starts at one tick, and doubles. */
+export function afterProbe(node: Node, before: Option<Probing>, append: Append, tick: number): Option<Probing> {
+  const { prev: { index: prev }, term } = append;
+  const isCopy = O.isSome(before) && before.value.term === term && before.value.prev === prev;
+  if (isCopy && tick < before.value.repeatAt) return O.none;
+  const wait = isCopy ? Math.min(2 * before.value.wait, MAX_PROBE_TIMEOUTS * node.options.electionTick) : 1;
+  return O.some({ term, prev, repeatAt: tick + wait, wait });
+}
+
+function progressOf(node: Node, peer: NodeId): Option<Progress> {
+  return node.role === "leader" ? O.fromNullable(node.own.progress[positionOf(node.configuration, peer)]) : O.none;
+}

@@ -1,0 +1,59 @@
+// The decisions of `startHost` about snapshots: when to take one, and how much of the log to keep afterwards.
+//
+// A snapshot writes the whole state, so it is worth its cost only once the log has grown as large as the state. An
+// entry's *weight* is its size for that comparison.
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import type { Entry } from "../entry.ts";
+import type { Log } from "../log.ts";
+
+const MIB = 2 ** 20;
+/** About what a stored entry takes besides its data. */
+const BYTES_PER_ENTRY = 64;
+/** A log is short while it has neither this many entries nor this weight. */
+const SHORT_LOG = { entries: 10_000, weight: 32 * MIB };
+/** The weight that a leader keeps for followers that are catching up, besides twice the size of its snapshot. */
+const MIN_RETAINED_WEIGHT = 64 * MIB;
+
+/** The applied entries since the last snapshot. */
+export interface Growth {
+  readonly entries: number;
+  readonly weight: number;
+  /** The size of that snapshot. */
+  readonly snapshotBytes: number;
+}
+
+export function weightOf(entry: Entry): number {
+  return entry.data.length + BYTES_PER_ENTRY;
+}
+
+/**
+ * Whether to take a snapshot. A number of entries that the user has given decides alone. Otherwise the bytes that
+ * snapshots write stay proportional to those of the commands, however large the state grows.
+ */
+export function isSnapshotDue({ entries, snapshotBytes, weight }: Growth, every: Option<number>): boolean {
+  if (O.isSome(every)) return entries >= every.value;
+  return weight >= snapshotBytes && (entries >= SHORT_LOG.entries || weight >= SHORT_LOG.weight);
+}
+
+/** The applied entries in memory up to an index, and their weight. */
+export interface Prefix {
+  readonly index: number;
+  readonly weight: number;
+}
+
+/**
+ * Chooses the index up to which the log is compacted after a new snapshot, and returns the weight that remains of `old`,
+ * the entries up to the previous snapshot. Later entries always stay, for peers that lag a little.
+ *
+ * The entries after an index in `needed` stay too, if they fit the limit. Without them, a follower would need the next
+ * snapshot as soon as it has loaded one, for as long as writes continue. If its link is faster than the load, less than
+ * the size of a snapshot accumulates while one travels.
+ */
+export function compaction(log: Log, old: Prefix, needed: readonly number[], snapshotBytes: number): Prefix {
+  const limit = MIN_RETAINED_WEIGHT + 2 * snapshotBytes;
+  let { index } = log.snapshot;
+  let { weight } = old;
+  while (index < old.index && !(weight <= limit && needed.includes(index))) weight -= weightOf(log.at(++index));
+  return { index, weight };
+}

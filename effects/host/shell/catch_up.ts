@@ -1,0 +1,79 @@
+// What a leader remembers for the decisions in core/host/catch_up.ts. The reducer sends a peer nothing more until it
+// learns the outcome of its snapshot, and only the host can report that (rule 3).
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import {
+  afterProbe,
+  afterSending,
+  afterTick,
+  isLargeProbe,
+  neededBy,
+  type Probing,
+  statusOf,
+  type Transfer,
+} from "../../../core/host/catch_up.ts";
+import type { PeerMessage, SnapshotStatus } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+
+/** With the doubling wait, this many copies take 15 election timeouts. */
+const LOST_COPIES_BEFORE_WARNING = 4;
+
+export class CatchUp {
+  readonly #transfers = new Map<NodeId, Transfer>();
+  readonly #probes = new Map<NodeId, Probing>();
+  /** The peers with a transfer that have sent a message since the last tick. */
+  readonly #answering = new Set<NodeId>();
+  #ticks = 0;
+
+  /** Notes an outgoing message. Returns false if it must be dropped, which to Raft is a loss. */
+  admit(node: Node, message: PeerMessage): boolean {
+    const { to } = message;
+    if (message.type === "InstallSnapshot") {
+      this.#transfers.set(to, afterSending(node, O.fromNullable(this.#transfers.get(to)), message.snapshot));
+    }
+    if (message.type !== "Append" || !isLargeProbe(node, message)) return true;
+    const probing = afterProbe(node, O.fromNullable(this.#probes.get(to)), message, this.#ticks);
+    if (O.isSome(probing)) this.#probes.set(to, probing.value);
+    return O.isSome(probing);
+  }
+
+  /** The indexes after which followers still need the log. */
+  neededIndexes(node: Node): readonly number[] {
+    return [...this.#transfers].flatMap(([peer, transfer]) => neededBy(node, peer, transfer));
+  }
+
+  heardFrom(peer: NodeId): void {
+    if (this.#transfers.has(peer)) this.#answering.add(peer);
+  }
+
+  tick(node: Node): void {
+    this.#ticks++;
+    for (const [peer, transfer] of this.#transfers) {
+      this.#transfers.set(peer, afterTick(node, transfer, this.#answering.delete(peer)));
+    }
+  }
+
+  /** Passes each outcome that the reducer may be waiting for to `report`. */
+  review(node: Node, report: (status: SnapshotStatus) => void): void {
+    for (const [peer, transfer] of this.#transfers) {
+      const status = statusOf(node, peer, transfer);
+      if (status === "Over") this.#transfers.delete(peer);
+      if (status === "Acknowledged" && transfer.copies > 0) {
+        this.#transfers.set(peer, { ...transfer, copies: 0 });
+        // The reducer resumes by itself, unless it has compacted the entries after that snapshot.
+        report({ type: "SnapshotStatus", peer, arrived: true });
+      }
+      if (status === "Lost") {
+        if (transfer.copies === LOST_COPIES_BEFORE_WARNING) warn(node.id, peer, transfer);
+        report({ type: "SnapshotStatus", peer, arrived: false });
+      }
+    }
+  }
+}
+
+function warn(id: NodeId, peer: NodeId, { bytes, copies }: Transfer): void {
+  console.warn(
+    `raftfold: node ${id} has sent node ${peer} a snapshot ${copies} times without an acknowledgement. It has ${bytes} ` +
+      "bytes, and more as JSON. Check that your network carries a message of that size, and that the node can store it.",
+  );
+}

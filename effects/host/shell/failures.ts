@@ -1,0 +1,31 @@
+// How a request ends, and what a failure says to the user.
+import * as E from "fp-ts/lib/Either.js";
+import type { HostFailure } from "./api.ts";
+
+/** A request's result, or a failure whose other fields have their defaults. */
+export type Outcome<A> = E.Either<Pick<HostFailure, "type"> & Partial<HostFailure>, A>;
+
+export const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
+  NotLeader: "This node is not the leader. Send the request to the leader, or wait until there is one.",
+  InvalidRequest: "The request is invalid.",
+  Overloaded: "Too many requests are waiting. Try again later.",
+  ChangeInProgress: "Another membership change is in progress. Try again when it has finished.",
+  TransferInProgress: "Leadership is being transferred. Try again in a moment.",
+  TransferFailed: "The target has not become the leader. Check that it runs and can reach the other voters.",
+  Replaced: "A later leader has replaced the entry. Send the request to that leader.",
+  Unknown: "This node has received a snapshot in place of the entry. Read the state to learn the outcome.",
+  Unconfirmed: "The change is committed, but the new voters have not confirmed it. " +
+    "Repeat the request at their leader, and keep the removed nodes running until it succeeds.",
+  Timeout: "The request has timed out. Check that this node is a member, that it can reach a majority of the voters, " +
+    "and that its writes and theirs take much less than an election timeout.",
+  Aborted: "The request's signal was aborted.",
+  Stopped: "The host has stopped. If an error has caused that, `stopped` rejects with it.",
+};
+
+export function failure(type: HostFailure["type"]): Outcome<never> {
+  return E.left({ type });
+}
+
+export function invalid(message: string): Outcome<never> {
+  return E.left({ type: "InvalidRequest", message });
+}
