@@ -4,6 +4,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
+import { openFileStorage } from "../../effects/host/file/mod.ts";
+import type { HostWrite } from "../../effects/host/mod.ts";
 import type { LogReport } from "../../effects/replay/message_log/mod.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { releaseTest } from "../support/tiers.ts";
@@ -133,6 +135,18 @@ class Processes implements AsyncDisposable {
   }
 }
 
+/** Stores the writes again without their vote. Editing the file would break its checksums. */
+async function forgetVote(path: string): Promise<void> {
+  const original = await openFileStorage(path, { isNew: false });
+  const writes = await original.read() as readonly HostWrite[];
+  await original.close?.();
+  assertEquals(writes.at(-1)?.hardState.vote, 1);
+  await Deno.remove(path);
+  const copy = await openFileStorage(path, { isNew: true });
+  for (const write of writes) await copy.write({ ...write, hardState: { ...write.hardState, vote: null } });
+  await copy.close?.();
+}
+
 const VOTE = /"RequestVoteResponse","from":2,.*"granted":true/;
 const REFUSAL = /VoteResponse","from":2,.*"granted":false/;
 
@@ -167,9 +181,7 @@ releaseTest("the same logs fail at the second vote, once a node forgets its firs
   for (const id of IDS) processes.start(id, "--new");
   const firstVote = await processes.askNode2(1, VOTE);
   await processes.kill(2);
-  const file = `${processes.cwd}/node-2.jsonl`;
-  assertStringIncludes(Deno.readTextFileSync(file), '"vote":1');
-  Deno.writeTextFileSync(file, Deno.readTextFileSync(file).replaceAll('"vote":1', '"vote":null'));
+  await forgetVote(`${processes.cwd}/node-2.jsonl`);
   processes.start(2);
   const secondVote = await processes.askNode2(3, VOTE);
   await processes.kill(...IDS);

@@ -13,7 +13,8 @@ import { runDeno } from "../support/process.ts";
 
 /** What the guide asks of its reader, with the project's storage. Time is simulated, and pauses during a write. */
 async function recordNodes(project: string): Promise<void> {
-  const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`);
+  const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`)
+    .replace(/"(@raftfold\/[^"]+)"/g, (_, name) => JSON.stringify(import.meta.resolve(name)));
   const { openFile } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
   const [clock, data, random, voters] = [new SimulatedClock(), tempDirectory(), seededRandom(1), [1, 2, 3]];
   let disk: Promise<unknown> = Promise.resolve();
@@ -58,12 +59,13 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
     return stdout.trimEnd().replace(/ \(\d+m?s\)$/gm, "").split("\n");
   };
 
-  const [storageTest, hostTest] = Array.from(page.matchAll(/^```ts ignore\n([\s\S]*?)^```$/gm), ([, code]) => code);
+  const [faultyStorage, storageTest, hostTest] = Array.from(
+    page.matchAll(/^```ts ignore\n([\s\S]*?)^```$/gm),
+    ([, code]) => code,
+  );
   Deno.writeTextFileSync(`${cwd}/storage_test.ts`, storageTest);
   const correct = Deno.readTextFileSync(`${cwd}/host/file_storage.ts`);
-  const [, removed, added] = /^```diff\n-(.*)\n\+(.*)$/m.exec(page)!;
-  assertStringIncludes(correct, removed);
-  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, correct.replace(removed, () => added));
+  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, faultyStorage);
   await recordNodes(cwd);
 
   const blocks = [...page.matchAll(/^```console\n\$ (.*)\n([\s\S]*?)\n```$/gm)];
