@@ -125,6 +125,32 @@ releaseTest("startHost: beyond 64 MiB, the leader compacts, and resumes at the a
   assertEquals(cluster.host(3).state, "8");
 });
 
+Deno.test("startHost: a large probe is repeated at doubling intervals, and a small one at every heartbeat", async () => {
+  const copies = [];
+  for (const command of ["x".repeat(5_000), "x"]) {
+    await using cluster = await HostCluster.ledBy1();
+    cluster.isolated.add(3);
+    right(await cluster.until(cluster.host(1).propose(command)));
+    await cluster.clock.advance(10);
+    cluster.isolated.clear();
+    cluster.sent.length = 0;
+    cluster.delaysOf = ({ entries }) => entries?.length ? [] : [1];
+    await cluster.clock.advance(3_000);
+    copies.push(cluster.sent.filter(({ entries }) => entries?.length).length);
+  }
+  assertEquals(copies, [5, 30]);
+});
+
+Deno.test("startHost: a large snapshot is not repeated while heartbeats queue up behind it", async () => {
+  const machine = { ...TEXT_MACHINE, initial: "x".repeat(5_000) };
+  await using cluster = await withFollowerBehind([3_000], { machine, raft: { checkQuorum: false } });
+  const arrival = cluster.clock.now() + 3_000;
+  cluster.delaysOf = ({ to }) => [to === 3 ? Math.max(arrival - cluster.clock.now(), 1) : 1];
+  cluster.writeMs = () => 300;
+  await cluster.clock.advance(5_000);
+  assertEquals([cluster.host(3).state.slice(5_000), snapshotsSent(cluster)], ["abc", 1]);
+});
+
 Deno.test("startHost: a snapshot that never arrives causes one warning, and a slow one none", async () => {
   using warnings = captureWarnings();
   await using slow = await withFollowerBehind([10_000]);

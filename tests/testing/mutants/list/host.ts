@@ -1,7 +1,7 @@
 // Mutants of `startHost`: one for each rule of the contract for hosts, and some for its requests and snapshots.
 import type { Mutant } from "../mutant.ts";
 
-function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant, "area" | "detector" | "expected"> {
+export function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant, "area" | "detector" | "expected"> {
   return {
     area: "shell",
     detector: { by: "tests", file: `tests/host/${file}`, filter: test },
@@ -70,7 +70,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-settles-by-index-alone",
     description: "A proposal succeeds with the reply of the entry that has replaced it.",
     file: "effects/host/shell/procedures.ts",
-    find: "result?.term === term",
+    find: "result?.entry.term === term",
     replace: "result !== undefined",
     ...caughtBy("startHost, rule 8:"),
   },
@@ -129,6 +129,6 @@ export const HOST: readonly Mutant[] = [
     file: "core/host/catch_up.ts",
     find: "if (isCopy && tick < before.value.repeatAt) return O.none;",
     replace: "",
-    ...caughtBy("a follower catches up under steady writes", "start_host_faults_landing_test.ts"),
+    ...caughtBy("startHost: a large probe", "growth_test.ts"),
   },
 ];
