@@ -29,6 +29,7 @@
  */
 export { startHost } from "./shell/start_host.ts";
 export type {
+  ForwardOptions,
   HostFailure,
   HostLeader,
   HostMachine,

@@ -1,13 +1,20 @@
 // Hosts of `startHost` in one process, on a simulated clock.
 import { assert, assertEquals } from "@std/assert";
-import type { HostMachine, HostOptions, HostStorage, HostWrite, RunningHost } from "../../effects/host/mod.ts";
+import type {
+  ForwardOptions,
+  HostMachine,
+  HostOptions,
+  HostStorage,
+  HostWrite,
+  RunningHost,
+} from "../../effects/host/mod.ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../effects/runtime/random/random.ts";
 import { right } from "../support/either.ts";
 
 export type TextHost = RunningHost<string, string, number>;
-export type TextOptions = Partial<HostOptions<string, string, number>>;
+export type TextOptions = Partial<HostOptions<string, string, number>> & ForwardOptions;
 
 /** Appends each command to a text, and replies with the new length. */
 export const TEXT_MACHINE: HostMachine<string, string, number> = {
@@ -21,6 +28,7 @@ export interface Envelope {
   readonly type: string;
   readonly from: number;
   readonly to: number;
+  readonly term: number;
   readonly entries?: readonly unknown[];
 }
 

@@ -16,11 +16,15 @@ import { captureWarnings } from "./sole_host.ts";
 const IDS = [1, 2, 3, 4, 5];
 const ROUNDS = 300;
 
+/** Which starts of a host have the option `forward`. With `some`, each start draws it. */
+type Forwarding = "none" | "some" | "all";
+
 /** Returns the history, each node's log, and the outcomes that have occurred. */
-async function run(seed: number) {
+async function run(seed: number, forwarding: Forwarding) {
   const logs: string[][] = IDS.map(() => []);
   await using cluster: HostCluster = new HostCluster([1, 2, 3], (id) => ({
     snapshotEvery: [3, 10, 1_000][seed % 3],
+    forward: forwarding === "some" ? cluster.random.next() < 0.7 : forwarding === "all",
     raft: { maxSizePerMsg: seed % 4 === 0 ? 1 : undefined },
     step: recordLog({ now: () => cluster.clock.date(), write: (line) => logs[id - 1].push(line) }).step,
   }), seed);
@@ -28,6 +32,10 @@ async function run(seed: number) {
   const history: Operation[] = [];
   const outcomes = new Set<string>();
   const requests: Promise<unknown>[] = [];
+  const proposals = new Map<
+    TextHost,
+    { readonly value: string; readonly ok: boolean | null; readonly call: number }[]
+  >();
   let time = 0;
   const track = (name: string, request: Promise<E.Either<HostFailure, unknown>>) =>
     requests.push(request.then((result) => outcomes.add(`${name} ${E.isRight(result) ? "ok" : result.left.type}`)));
@@ -37,6 +45,8 @@ async function run(seed: number) {
     const result: E.Either<HostFailure, unknown> = await (value === null ? host.read() : host.propose(value));
     const ok = E.isRight(result) || (result.left.mayTakeEffect ? null : false);
     const output = E.isRight(result) && result.right !== "" ? `${result.right}` : null;
+    if (value !== null) proposals.set(host, [...proposals.get(host) ?? [], { value, ok, call }]);
+    if (value !== null && ok) assert(host.state.includes(value), `seed ${seed}: a reply precedes the state`);
     history.push({
       client: call,
       op,
@@ -52,7 +62,11 @@ async function run(seed: number) {
   };
 
   const delay = () => below(20) === 0 ? below(400) : seed % 5 === 0 ? null : below(10);
-  cluster.delaysOf = () => below(20) === 0 ? [] : below(20) === 0 ? [delay(), delay()] : [delay()];
+  cluster.delaysOf = ({ type }) => {
+    // Forwarded requests and their answers fare worse, and a copy may arrive several elections later.
+    if (type.includes("Batch") && below(3) === 0) return [[], [below(6_000)], [delay(), below(6_000)]][below(3)];
+    return below(20) === 0 ? [] : below(20) === 0 ? [delay(), delay()] : [delay()];
+  };
   cluster.writeMs = () => below(15) === 0 ? below(600) : below(10);
   for (let round = 0; round < ROUNDS; round++) {
     for (const id of IDS) if (!cluster.running.has(id) && below(4) === 0) await cluster.start(id);
@@ -60,6 +74,7 @@ async function run(seed: number) {
     // Deposed leaders that have not noticed it get requests too.
     const leaders = [...cluster.running.values()].filter(({ node }) => node.role === "leader");
     const host = leaders[below(leaders.length)] ?? cluster.running.get(id);
+    const asked = forwarding !== "none" && below(4) > 0 && cluster.running.get(1 + below(IDS.length));
     const action = below(60);
     if (action < 2) cluster.crash(id);
     else if (action < 3) cluster.failingDisks.add(id);
@@ -72,8 +87,8 @@ async function run(seed: number) {
       const add = { addVoters: [id] };
       const changes = [add, add, { addLearners: [id] }, { remove: [id] }, { ...add, remove: [id % 5 + 1] }];
       track("change", host.changeMembers(changes[action - 11]));
-    } else if (action < 35) track("read", ask(host, "get"));
-    else for (let count = below(3); count >= 0; count--) track("propose", ask(host, "append"));
+    } else if (action < 35) track("read", ask(asked || host, "get"));
+    else for (let count = below(3); count >= 0; count--) track("propose", ask(asked || host, "append"));
     await cluster.clock.advance(below(3) === 0 ? below(300) : below(10));
   }
 
@@ -88,6 +103,13 @@ async function run(seed: number) {
   assert(leader !== undefined, `seed ${seed}: no leader`);
   const text = String(right(await cluster.until(ask(leader, "get"))));
   for (const id of leader.node.configuration.members) assertEquals(cluster.host(id).state, text, `seed ${seed}`);
+  const applied = text.match(/<\d+>/g) ?? [];
+  assertEquals(new Set(applied).size, applied.length, `seed ${seed}: a command was applied twice`);
+  for (const all of proposals.values()) {
+    assertEquals(all.filter(({ ok, value }) => ok === false && text.includes(value)), [], `seed ${seed}`);
+    const inOrder = all.filter(({ ok }) => ok).sort((a, b) => a.call - b.call).map(({ value }) => value);
+    assertEquals(applied.filter((value) => inOrder.includes(value)), inOrder, `seed ${seed}: the order has changed`);
+  }
   // The text only grows, so it shows which appends of unknown outcome took effect, and where. The checker would
   // otherwise have to try all their orders.
   const resolved = history.map((one) => {
@@ -98,11 +120,12 @@ async function run(seed: number) {
   return { history: resolved, logs, outcomes };
 }
 
-landingTest("under faults, hosts are linearizable, and their logs pass replay --strict", async () => {
+/** Returns the outcomes that have occurred. */
+async function checkSeeds(count: number, forwarding: Forwarding) {
   const seen = new Set<string>();
   const directory = tempDirectory();
-  for (let seed = 1; seed <= times(200, 3); seed++) {
-    const { history, logs, outcomes } = await run(seed);
+  for (let seed = 1; seed <= count; seed++) {
+    const { history, logs, outcomes } = await run(seed, forwarding);
     assertEquals(checkLinearizable(history).type, "Linearizable", `seed ${seed}`);
     for (const id of IDS) Deno.writeTextFileSync(`${directory}/node-${id}.jsonl`, `${logs[id - 1].join("\n")}\n`);
     const output = new CapturedOutput();
@@ -110,15 +133,41 @@ landingTest("under faults, hosts are linearizable, and their logs pass replay --
     assertEquals(code, 0, [`seed ${seed}`, ...output.lines.slice(-25), ...output.errors].join("\n"));
     for (const outcome of outcomes) seen.add(outcome);
   }
+  return seen;
+}
+
+landingTest("under faults, hosts are linearizable, and their logs pass replay --strict", async () => {
+  const seen = await checkSeeds(times(200, 3), "none");
   const usual = ["propose ok", "read ok", "change ok", "transfer ok", "snapshot ok", "propose NotLeader"];
   const rare = ["propose Replaced", "propose Unknown", "propose Stopped", "propose Timeout", "change Unconfirmed"];
   assertEquals([...usual, ...isFullRun ? rare : []].filter((outcome) => !seen.has(outcome)), []);
 });
 
+landingTest("under faults, hosts that forward are linearizable, and their logs pass replay --strict", async () => {
+  const seen = await checkSeeds(times(300, 2), "all");
+  const expected = [
+    "propose ok",
+    "read ok",
+    ...isFullRun ? ["propose Unknown", "propose Stopped", "propose Timeout"] : [],
+  ];
+  assertEquals(expected.filter((outcome) => !seen.has(outcome)), []);
+  assertEquals(
+    ["propose NotLeader", "propose Replaced", "propose TransferInProgress", "read NotLeader"].filter((outcome) =>
+      seen.has(outcome)
+    ),
+    [],
+  );
+});
+
+landingTest("under faults, hosts with and without forwarding are linearizable together", async () => {
+  const seen = await checkSeeds(times(200, 1), "some");
+  assertEquals(["propose ok", "propose NotLeader"].filter((outcome) => !seen.has(outcome)), []);
+});
+
 landingTest("hosts with the same seed make the same run", async () => {
-  const first = await run(5);
+  const first = await run(5, "some");
   assertGreater(first.history.length, 100);
-  assertEquals(await run(5), first);
+  assertEquals(await run(5, "some"), first);
 });
 
 /**
@@ -130,7 +179,7 @@ async function catchesUpOnSlowLink(seed: number) {
   using _ = captureWarnings(); // some seeds lose four snapshots in a row
   const padding = "x".repeat([50_000, 200_000, 600_000][seed % 3]);
   await using cluster: HostCluster = new HostCluster([1, 2, 3], () => ({
-    snapshotEvery: [10, 40][seed % 2],
+    snapshotEvery: [3, 20][seed % 2],
     machine: { initial: `${padding} 0`, apply: (_, command) => [`${padding} ${parseInt(command)}`, 0] },
   }), seed);
   const between = (min: number, max: number) => min + cluster.random.next() * (max - min);

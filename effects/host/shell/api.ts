@@ -34,7 +34,7 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
    */
   readonly snapshotEvery?: number;
   /**
-   * The reducer's options. Those that need leases, forwarding or reports of health are refused. By default, `preVote`,
+   * The reducer's options. Those that need leases, reports of health or the reducer's own forwarding are refused. By default, `preVote`,
    * `checkQuorum` and `exchangeCommit` are on, and `maxSizePerMsg` is 100,000.
    */
   readonly raft?: Partial<Options>;
@@ -44,6 +44,15 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
   readonly random?: Pick<Random, "next">;
   /** The reducer. To record a message log, pass the `step` of `recordLog`. */
   readonly step?: (node: Node, message: Message) => Step;
+}
+
+/** A further option of `startHost`. */
+export interface ForwardOptions {
+  /**
+   * Whether `propose` and `read` work at every member. They then wait for a leader, which needs this option too, and
+   * survive its replacement wherever that is safe. Default: false, so they fail with `NotLeader` on other nodes.
+   */
+  readonly forward?: boolean;
 }
 
 /** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
@@ -104,8 +113,8 @@ export interface HostFailure {
 }
 
 /**
- * A running host. Its requests never reject, and only the leader proposes, reads, changes members and transfers.
- * `await using` calls `close`.
+ * A running host. Its requests never reject. Only the leader changes members and transfers, and without the option
+ * `forward` only the leader proposes and reads. `await using` calls `close`.
  */
 export interface RunningHost<State = undefined, Command = never, Reply = never> extends
   // A project with the target ES2022 cannot compile the name `Symbol.asyncDispose`, so the key is conditional.

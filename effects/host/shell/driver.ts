@@ -20,6 +20,12 @@ import { WriteQueue } from "./write_queue.ts";
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
+/** An applied entry, and the machine's reply if it is a command. */
+export interface Result {
+  readonly entry: Entry;
+  readonly reply: unknown;
+}
+
 export class Driver {
   node: Node;
   /** The last entry in the replica, and the members as of that entry. */
@@ -30,7 +36,7 @@ export class Driver {
   /** The reducer's last answer to each ticket in this turn. */
   readonly answers: Map<Ticket, Appended | ReadReady | Rejected> = new Map();
   /** The entries that were applied in this turn, by index. */
-  readonly results: Map<number, { readonly term: number; readonly reply: unknown }> = new Map();
+  readonly results: Map<number, Result> = new Map();
   readonly #settings: Settings;
   readonly #network: Network;
   /** The messages for the node that arise while an outbox is carried out. */
@@ -165,7 +171,7 @@ export class Driver {
     const [applied, change] = applyEntry(this.applied, entry);
     if (change !== null) this.#reports.push({ type: "ApplyConfChange", change });
     const isCommand = change === null && entry.data.length > 0;
-    this.results.set(entry.index, { term: entry.term, reply: isCommand ? this.replica.apply(entry) : undefined });
+    this.results.set(entry.index, { entry, reply: isCommand ? this.replica.apply(entry) : undefined });
     this.applied = applied;
     this.#snapshots.applied(entry);
   }

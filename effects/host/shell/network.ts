@@ -1,15 +1,26 @@
 // The boundary between a host and the user's network: JSON leaves through `send`, and arrives through `receive`.
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
+import type { BatchMessage } from "../../../core/host/forwarding.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { peerMessageFor } from "../codecs.ts";
+import { BATCH_MESSAGE, isBatch, OFFER } from "./forwarding/codec.ts";
 import type { Settings } from "./settings.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
+
+/** The messages from which a follower learns its leader. */
+const FROM_LEADER: ReadonlySet<PeerMessage["type"]> = new Set(["Append", "Heartbeat", "InstallSnapshot"]);
+
+export type Received =
+  /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
+  | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean }
+  /** A forwarded batch of requests, or the response to one. */
+  | { readonly type: "Batch"; readonly message: BatchMessage };
 
 export class Network {
   /** The last error of `send`, which may explain a timeout. */
@@ -27,23 +38,26 @@ export class Network {
   }
 
   /** Never rejects. The network may lose any message (rule 3), so an error of `send` is only remembered. */
-  async send(message: PeerMessage): Promise<void> {
+  async send(message: PeerMessage | BatchMessage): Promise<void> {
     try {
-      if (!this.#isClosed) await this.#settings.send(message.to, this.#codec.encode(message));
+      if (!this.#isClosed) await this.#settings.send(message.to, this.#encode(message));
     } catch (cause) {
       this.sendFailure = { cause };
     }
   }
 
-  /** Accepts only a complete peer message for this node (rule 3), and returns null for anything else. */
-  decode(json: unknown): PeerMessage | null {
+  /** Accepts only a complete message of a peer for this node (rule 3), and returns null for anything else. */
+  decode(json: unknown): Received | null {
     const { id } = this.#settings;
     try {
       // On a broadcast channel, messages for other nodes are normal.
       if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
-      const decoded = this.#codec.decode(json);
+      const decoded: t.Validation<PeerMessage | BatchMessage> =
+        (isObject(json) && isBatch(json) ? BATCH_MESSAGE : this.#codec).decode(json);
       if (E.isLeft(decoded)) return this.#warn(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
-      return decoded.right.from === id ? this.#warn("Its sender has this node's id.") : decoded.right;
+      const message = decoded.right;
+      if (message.from === id) return this.#warn("Its sender has this node's id.");
+      return isBatch(message) ? { type: "Batch", message } : { type: "Message", message, isOffer: OFFER.is(json) };
     } catch {
       return this.#warn(PASS_JSON); // reading it has thrown
     }
@@ -57,6 +71,14 @@ export class Network {
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  #encode(message: PeerMessage | BatchMessage): unknown {
+    if (isBatch(message)) return BATCH_MESSAGE.encode(message);
+    const json = this.#codec.encode(message);
+    return this.#settings.forward && FROM_LEADER.has(message.type)
+      ? Object.assign(Object(json), { forward: true })
+      : json;
   }
 
   /** Only the first invalid message is reported, so that a sender cannot flood the output. */

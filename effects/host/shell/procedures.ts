@@ -6,12 +6,13 @@ import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "..
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
 import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
+import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
-import type { Driver } from "./driver.ts";
+import type { Driver, Result } from "./driver.ts";
 import { failure, invalid, type Outcome } from "./failures.ts";
 import type { Batch, Procedure } from "./requests.ts";
 
@@ -41,7 +42,7 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
   while (isLeader(driver) && driver.writes.isWriting) yield "write finished";
   const requests = [...batch.requests];
   batch.phase = "submitted";
-  const appended = append(driver, batch, requests.map(({ data }) => proposal(data)));
+  const appended = append(driver, batch.ticket, requests.map(({ data }) => proposal(data)));
   if (E.isLeft(appended)) return appended;
   const { index, term } = appended.right;
   // A later leader may keep only some of the entries.
@@ -54,14 +55,23 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
 }
 
 export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
+  const index = yield* confirmRead(driver, batch);
+  return E.isLeft(index) ? index : yield* stateAt(driver, index.right);
+}
+
+/** Returns an index that includes every command that was acknowledged before the batch closed. */
+export function* confirmRead(driver: Driver, batch: Batch): Procedure<number> {
   while (isNewLeader(driver)) yield "term begun"; // a sole voter would confirm the read before it knows the commit index (rule 11)
   if (!isLeader(driver)) return failure("NotLeader");
   batch.phase = "closed"; // a later read may follow a write that this index does not include
   driver.give({ type: "ReadIndex", ticket: batch.ticket, context: NO_BYTES });
   while (!driver.answers.has(batch.ticket)) yield "read confirmed";
   const answer = driver.answers.get(batch.ticket);
-  if (answer?.type !== "ReadReady") return failure("NotLeader");
-  while (driver.applied.index < answer.index) yield "read applied";
+  return answer?.type === "ReadReady" ? E.right(answer.index) : failure("NotLeader");
+}
+
+export function* stateAt(driver: Driver, index: number): Procedure<unknown> {
+  while (driver.applied.index < index) yield "read applied";
   return E.right(driver.replica.state);
 }
 
@@ -127,14 +137,14 @@ export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
 }
 
 function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
-  const appended = append(driver, batch, [entry]);
+  const appended = append(driver, batch.ticket, [entry]);
   if (E.isLeft(appended)) return appended;
   while (isPending(driver, appended.right)) yield "entry applied";
   return outcomeOf(driver, appended.right);
 }
 
 /** Returns the position of the first entry. */
-function append(driver: Driver, { ticket }: Batch, entries: readonly Proposal[]): Outcome<EntryId> {
+export function append(driver: Driver, ticket: Ticket, entries: readonly Proposal[]): Outcome<EntryId> {
   if (isLeader(driver)) driver.give({ type: "Propose", ticket, entries });
   const answer = driver.answers.get(ticket);
   if (answer?.type === "Appended") return E.right({ index: answer.first, term: driver.node.term });
@@ -143,14 +153,18 @@ function append(driver: Driver, { ticket }: Batch, entries: readonly Proposal[])
 }
 
 /** Terms never fall within a log, so an applied entry of a later term also ends the wait for an entry. */
-function isPending({ applied }: Driver, { index, term }: EntryId): boolean {
+export function isPending({ applied }: Driver, { index, term }: EntryId): boolean {
   return applied.index < index && applied.term <= term;
 }
 
-/** The reply to an entry that has stopped pending in this turn. */
-function outcomeOf(driver: Driver, { index, term }: EntryId): Outcome<unknown> {
-  const result = driver.results.get(index);
-  if (result?.term === term) return E.right(result.reply);
+/** The reply to an entry that has stopped pending since `results` began. By default, those are this turn's. */
+export function outcomeOf(
+  driver: Driver,
+  { index, term }: EntryId,
+  results: ReadonlyMap<number, Result> = driver.results,
+): Outcome<unknown> {
+  const result = results.get(index);
+  if (result?.entry.term === term) return E.right(result.reply);
   const isInSnapshot = result === undefined && index <= driver.applied.index;
   return isInSnapshot ? failure("Unknown") : E.left({ type: "Replaced", mayTakeEffect: false });
 }

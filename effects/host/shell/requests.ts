@@ -6,6 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { MAX_WAITING } from "../../../core/host/forwarding.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { hasMethod } from "../../runtime/options/types.ts";
 import { reasonOf } from "../../runtime/problem.ts";
@@ -15,8 +16,6 @@ import { Deadline, type Limits } from "./deadlines.ts";
 import { failure, invalid, MESSAGES, type Outcome } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 
-const MAX_WAITING_REQUESTS = 100_000;
-const MAX_WAITING_BYTES = 64 * 2 ** 20;
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
 
@@ -29,6 +28,10 @@ const WAITS = [
   "snapshot stored",
   "term begun",
   "write finished",
+  "read forwarded",
+  "reads sendable",
+  "proposals sendable",
+  "proposals settled",
   "next turn", // this queue has no order, so all its batches are resumed
 ] as const;
 
@@ -47,7 +50,7 @@ export interface Request {
 }
 
 export interface Batch {
-  readonly ticket: Ticket;
+  ticket: Ticket;
   /** The requests that still wait, in order. */
   readonly requests: Set<Request>;
   bytes: number;
@@ -91,12 +94,16 @@ export class Requests {
       const admitted = this.#admit(options, encode);
       if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
       if (batch === undefined || !hasRoom(batch, admitted.right)) {
-        batch = { ticket: ++this.#lastTicket, requests: new Set(), bytes: 0, phase: "open", wait: "next turn" };
+        batch = { ticket: this.newTicket(), requests: new Set(), bytes: 0, phase: "open", wait: "next turn" };
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
       return this.#wait(batch, admitted.right, this.#deadlineFor(options));
     };
+  }
+
+  newTicket(): Ticket {
+    return ++this.#lastTicket;
   }
 
   /** Call once in each turn. */
@@ -130,9 +137,9 @@ export class Requests {
     try {
       if (options !== undefined) checkOptions(options);
       const data = encode?.() ?? NO_BYTES;
-      if (data.length > MAX_WAITING_BYTES) refuse("A command", `at most ${MAX_WAITING_BYTES} bytes`, data.length);
+      if (data.length > MAX_WAITING.bytes) refuse("A command", `at most ${MAX_WAITING.bytes} bytes`, data.length);
       if (options?.signal?.aborted) return failure("Aborted");
-      const isFull = this.#count >= MAX_WAITING_REQUESTS || this.#bytes + data.length > MAX_WAITING_BYTES;
+      const isFull = this.#count >= MAX_WAITING.count || this.#bytes + data.length > MAX_WAITING.bytes;
       return isFull ? failure("Overloaded") : E.right(data);
     } catch (error) {
       return invalid(reasonOf(error));
@@ -182,7 +189,7 @@ function hasRoom({ bytes, phase, requests: { size } }: Batch, data: Bytes): bool
   return phase === "open" && size > 0 && size < MAX_BATCH_REQUESTS && bytes + data.length <= MAX_BATCH_BYTES;
 }
 
-function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {
+export function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {
   for (const request of requests) request.finish(outcome);
 }
 

@@ -7,23 +7,24 @@ import { systemClock } from "../../runtime/clock/clock.ts";
 import { hasMethod, isFunction } from "../../runtime/options/types.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
-import type { HostOptions } from "./api.ts";
+import type { ForwardOptions, HostOptions } from "./api.ts";
 
-type GivenOptions = Omit<HostOptions, "machine">;
+type GivenOptions = Omit<HostOptions, "machine"> & ForwardOptions;
 
 export interface Settings extends Required<Omit<GivenOptions, "snapshotEvery">> {
   readonly snapshotEvery?: number;
   readonly raft: Options;
 }
 
-const DEFAULTS = { tickMs: 100, raft: {}, clock: systemClock, random: systemRandom, step };
+const DEFAULTS = { forward: false, tickMs: 100, raft: {}, clock: systemClock, random: systemRandom, step };
 
-const REQUIREMENTS: Readonly<Record<keyof HostOptions, readonly [string, (value: unknown) => boolean]>> = {
+const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>> = {
   id: ["a positive integer", isPositiveInteger],
   voters: ["a non-empty array of distinct positive integers", (ids) => areDistinctIds(ids) && ids.length > 0],
   storage: ["an object with read and write", (storage) => hasMethod("read")(storage) && hasMethod("write")(storage)],
   send: ["a function", isFunction],
   machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
+  forward: ["true or false", (forward) => typeof forward === "boolean"],
   onLeaderChange: ["a function", isFunction],
   tickMs: ["a positive number", (ms) => Number.isFinite(ms) && Number(ms) > 0],
   snapshotEvery: [

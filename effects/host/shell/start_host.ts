@@ -8,12 +8,13 @@
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).
+// - forwarding/ carries proposals and reads to the leader, if the option `forward` is on.
 import * as E from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
-import type { HostLeader, HostMachine, HostOptions, RunningHost } from "./api.ts";
+import type { ForwardOptions, HostLeader, HostMachine, HostOptions, RunningHost } from "./api.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "./replica.ts";
 import { type Settings, settingsOf } from "./settings.ts";
@@ -49,7 +50,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * It rejects if an option is invalid, or if the node cannot be recovered from the storage.
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
-  options: HostOptions<State, Command, Reply>,
+  options: HostOptions<State, Command, Reply> & ForwardOptions,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {
@@ -87,9 +88,9 @@ function recoverNode({ id, raft, voters }: Settings, stored: unknown): Step {
 }
 
 function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknown, unknown> {
-  const { driver, requests } = turns;
-  const propose = requests.submitter((batch) => procedures.propose(driver, batch));
-  const read = requests.submitter((batch) => procedures.read(driver, batch));
+  const { driver, forwarding, requests } = turns;
+  const propose = requests.submitter((batch) => forwarding?.sender.propose(batch) ?? procedures.propose(driver, batch));
+  const read = requests.submitter((batch) => forwarding?.sender.read(batch) ?? procedures.read(driver, batch));
   const waitForLeader = requests.submitter<HostLeader>(() => procedures.waitForLeader(driver));
   const takeSnapshot = requests.submitter<number>((batch) => procedures.takeSnapshot(driver, batch));
   const close = (): Promise<void> => turns.close();

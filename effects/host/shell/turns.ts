@@ -4,6 +4,7 @@
 // so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
 // `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
 import * as O from "fp-ts/lib/Option.js";
+import type { BatchMessage } from "../../../core/host/forwarding.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
@@ -11,7 +12,9 @@ import type { Cancel } from "../../runtime/clock/clock.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import type { HostLeader } from "./api.ts";
 import { Driver } from "./driver.ts";
-import { Network } from "./network.ts";
+import { ForwardingLeader } from "./forwarding/leader.ts";
+import { ForwardingSender } from "./forwarding/sender.ts";
+import { Network, type Received } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import { Requests } from "./requests.ts";
 import type { Settings } from "./settings.ts";
@@ -19,8 +22,8 @@ import type { Settings } from "./settings.ts";
 type Input =
   /** `tickMs` have passed. */
   | { readonly type: "Tick" }
-  /** A peer's message has arrived, and is well-formed. */
-  | { readonly type: "Received"; readonly message: PeerMessage }
+  /** A well-formed `Message` or `Batch` has arrived from a peer. */
+  | Received
   /** A write is durable, and these messages have waited for it. */
   | { readonly type: "Written"; readonly messages: Persist["then"] }
   /** The program has made requests. */
@@ -31,6 +34,8 @@ const SAME_LEADER = O.getEq<HostLeader>({ equals: (a, b) => a.id === b.id && a.t
 export class Turns {
   readonly driver: Driver;
   readonly requests: Requests;
+  /** Null without the option `forward`. */
+  readonly forwarding: { readonly sender: ForwardingSender; readonly leader: ForwardingLeader } | null;
   /** The leader that was last reported to `onLeaderChange`. */
   leader: O.Option<HostLeader> = O.none;
   /** Rejects if an error has stopped the host. Nothing here handles that, so the runtime reports it unless the user does. */
@@ -55,6 +60,10 @@ export class Turns {
       sendFailure: () => this.#network.sendFailure,
       requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
     });
+    const parts = [this.driver, this.requests, this.#network] as const;
+    this.forwarding = settings.forward
+      ? { sender: new ForwardingSender(...parts), leader: new ForwardingLeader(...parts) }
+      : null;
     this.driver.carryOut(outbox);
     this.#cancelTick = this.#scheduleTick();
     this.#closed = new Promise<void>((resolve) => this.#beginClosing = resolve)
@@ -68,10 +77,10 @@ export class Turns {
 
   /** Returns whether the message is valid. If it must wait for a turn, only its form is known to be. */
   receive(json: unknown): boolean {
-    const message = this.#network.decode(json);
-    if (message === null) return false;
-    this.#accept({ type: "Received", message });
-    return message !== this.#network.lastRefused;
+    const received = this.#network.decode(json);
+    if (received === null) return false;
+    this.#accept(received);
+    return received.message !== this.#network.lastRefused;
   }
 
   close(): Promise<void> {
@@ -105,9 +114,11 @@ export class Turns {
   }
 
   #takeTurn(input: Input): void {
-    const { driver, requests } = this;
+    const { driver, forwarding, requests } = this;
     this.#handle(input);
     if (this.#isRunning) this.#reportLeader(driver.leader);
+    forwarding?.sender.advance();
+    forwarding?.leader.advance();
     requests.resume();
     driver.endTurn();
     // The write starts last, so that it includes everything that this turn has produced.
@@ -117,9 +128,12 @@ export class Turns {
   #handle(input: Input): void {
     switch (input.type) {
       case "Tick":
-        return this.driver.tick();
-      case "Received":
-        return this.#handleMessage(input.message);
+        this.driver.tick();
+        return this.forwarding?.sender.tick();
+      case "Message":
+        return this.#handleMessage(input.message, input.isOffer);
+      case "Batch":
+        return this.#handleBatch(input.message);
       case "Written":
         return this.driver.deliver(input.messages);
       case "Requested": // every turn starts the new requests
@@ -127,11 +141,25 @@ export class Turns {
     }
   }
 
-  #handleMessage(message: PeerMessage): void {
+  #handleMessage(message: PeerMessage, isOffer: boolean): void {
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
     const [first] = this.driver.receive(message);
     if (first?.type === "Refused") this.#network.refuse(message, first.reason);
+    if (isOffer && message.term === this.driver.node.term) this.forwarding?.sender.offered();
+  }
+
+  /** A host that has restarted without the option may still receive batches, and ignores them. */
+  #handleBatch(message: BatchMessage): void {
+    switch (message.type) {
+      case "ProposeBatch":
+        return this.forwarding?.leader.propose(message);
+      case "ReadBatch":
+        return void this.forwarding?.leader.read(message);
+      case "ProposeBatchResponse":
+      case "ReadBatchResponse":
+        return this.forwarding?.sender.receive(message);
+    }
   }
 
   #scheduleTick(): Cancel {

@@ -9,6 +9,7 @@ import { EXCUSES } from "./list/excuses.ts";
 import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
 import { HOST } from "./list/host.ts";
+import { HOST_FORWARDING } from "./list/host_forwarding.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { PEERS } from "./list/peers.ts";
 import { REPLICATION } from "./list/replication.ts";
@@ -34,4 +35,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMING,
   ...VERSIONS,
   ...HOST,
+  ...HOST_FORWARDING,
 ];

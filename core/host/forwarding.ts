@@ -1,0 +1,141 @@
+// The protocol behind the option `forward` of `startHost`, and its decisions. The reducer takes no part in it.
+//
+// A leader with the option adds `forward: true` to its ordinary messages. A follower, the *sender*, then sends it
+// numbered *batches* of commands, and repeats each until it is answered. The answer is the index of the batch's first
+// entry, and the sender takes the replies from its own machine when it applies those entries.
+//
+// At most once. A batch names one term, and only that term's leader appends it. For each start of a sender, the leader
+// remembers the highest number and its answer, also a refusal. It repeats that answer, and drops lower numbers. A leader
+// that restarts has forgotten them, but it never leads that term again.
+//
+// A change of leader. A sender has only one unanswered batch, and the others wait unsent. Once it has applied an entry
+// of a later term, no more entries of the batch's term can commit. The commands that have not appeared by then can safely
+// go to the next leader. Nothing else is sent before them, so the commands that succeed keep their order.
+//
+// Reads. The sender asks for a read index, which the leader confirms as it does for its own reads. The sender waits until
+// it has applied that index. A read has no effect, so it may be repeated at any leader.
+import * as O from "fp-ts/lib/Option.js";
+import { positionOf } from "../configuration.ts";
+import type { Bytes, Entry, EntryId, NodeId } from "../entry.ts";
+import type { Header } from "../message.ts";
+import type { Leader, Node } from "../node.ts";
+
+/** The limits on the requests that wait at one host, and on the uncommitted entries to which followers may add. */
+export const MAX_WAITING: { readonly count: number; readonly bytes: number } = { count: 100_000, bytes: 64 * 2 ** 20 };
+/** The starts of one member that a leader remembers in a term. It cannot forget any, so it refuses further ones. */
+const MAX_SENDERS_PER_MEMBER = 10_000;
+
+export interface BatchHeader extends Header {
+  /** Identifies one start of the sending node. */
+  readonly sender: string;
+  /** Rises with each batch of that start. */
+  readonly number: number;
+}
+
+/** The index of a batch's first entry, or why none of its commands was or will be appended. */
+export type Answer = number | "NotLeader" | "Overloaded";
+
+export type ProposeBatch = BatchHeader & { readonly type: "ProposeBatch"; readonly commands: readonly Bytes[] };
+export type ProposeBatchResponse = BatchHeader & { readonly type: "ProposeBatchResponse"; readonly answer: Answer };
+export type ReadBatch = BatchHeader & { readonly type: "ReadBatch" };
+export type ReadBatchResponse = BatchHeader & { readonly type: "ReadBatchResponse"; readonly index: number };
+export type BatchMessage = ProposeBatch | ProposeBatchResponse | ReadBatch | ReadBatchResponse;
+
+// ---- The sender ----
+
+/** Where a node's requests go now: nowhere yet, to its own reducer, nowhere because the leader lacks the option, or to it. */
+export type Route = "Wait" | "Local" | "Unsupported" | NodeId;
+
+/** The last terms in which a leader has offered forwarding, and in which one has answered that it no longer leads. */
+export interface KnownTerms {
+  readonly offered: number;
+  readonly ended: number;
+}
+
+export function routeOf(node: Node, { ended, offered }: KnownTerms): Route {
+  if (node.role === "leader") return "Local";
+  if (O.isNone(node.lead) || node.term === ended) return "Wait";
+  if (node.term !== offered) return "Unsupported";
+  // The leader would ignore a node that is not a member, which could then not tell that its request has no effect.
+  return isMember(node, node.id) ? node.lead.value : "Wait";
+}
+
+/** The ticks until a batch is sent again. They double up to an election timeout, and are more for a very large command. */
+export function repeatTicks({ options }: Node, copies: number, bytes: number): number {
+  return Math.min(2 ** copies, options.electionTick) * Math.max(1, Math.ceil(bytes / 1_000_000));
+}
+
+/** An index that precedes the entries of a batch that is sent now: the leader appends it after all that it has sent. */
+export function indexBeforeBatch({ applied, log, term }: Node): number {
+  return log.last.term === term ? log.lastIndex : applied;
+}
+
+/**
+ * Returns how many commands of an unanswered batch may have been applied, once `applied` has a later term. Those are the
+ * first ones, because a log keeps a prefix of the batch. `seen` has the entries that the sender has applied after the index
+ * `before`. If a snapshot has replaced some, any command may have been among them.
+ */
+export function countUncertain(batch: ProposeBatch, before: number, seen: readonly Entry[], applied: EntryId): number {
+  const { commands, term } = batch;
+  if (seen.length < applied.index - before) return commands.length;
+  let count = 0;
+  for (const entry of seen) {
+    if (count < commands.length && entry.term === term && isSame(entry.data, commands[count])) count++;
+  }
+  return count;
+}
+
+// ---- The leader ----
+
+/** A sender's highest batch so far. */
+export interface Answered {
+  readonly number: number;
+  readonly answer: Answer;
+}
+
+/** Proposals wait while a write is in flight, so that they share the next one, and while a transfer is undecided. */
+export function mustWait(node: Node, isWriting: boolean): boolean {
+  return node.role === "leader" && (isWriting || O.isSome(node.own.transfer));
+}
+
+/**
+ * What to do with a batch. `ledTerm` is the last term that the node has led since its start, and `senders` has that term's
+ * answers to the batch's node.
+ */
+export function admit(
+  node: Node,
+  ledTerm: number,
+  senders: ReadonlyMap<string, Answered>,
+  batch: ProposeBatch,
+): Admission {
+  if (batch.term !== ledTerm || !isMember(node, batch.from)) return { type: "Ignore" };
+  const last = senders.get(batch.sender);
+  if (last !== undefined && batch.number < last.number) return { type: "Ignore" };
+  if (last?.number === batch.number) return { type: "Repeat", answer: last.answer };
+  // This refusal needs no record, because the map never shrinks in this term.
+  if (last === undefined && senders.size >= MAX_SENDERS_PER_MEMBER) return { type: "Repeat", answer: "Overloaded" };
+  if (node.role !== "leader") return { type: "Refuse", answer: "NotLeader" };
+  return hasRoom(node, batch.commands) ? { type: "Append" } : { type: "Refuse", answer: "Overloaded" };
+}
+
+export type Admission =
+  | { readonly type: "Ignore" }
+  | { readonly type: "Append" }
+  | { readonly type: "Repeat" | "Refuse"; readonly answer: Answer };
+
+export function isMember({ configuration }: Node, id: NodeId): boolean {
+  return positionOf(configuration, id) >= 0;
+}
+
+export function bytesOf(commands: readonly Bytes[]): number {
+  return commands.reduce((sum, { length }) => sum + length, 0);
+}
+
+function hasRoom({ commit, log, own }: Leader, commands: readonly Bytes[]): boolean {
+  const count = log.lastIndex - commit + commands.length;
+  return count <= MAX_WAITING.count && own.uncommittedSize + bytesOf(commands) <= MAX_WAITING.bytes;
+}
+
+function isSame(a: Bytes, b: Bytes): boolean {
+  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
