@@ -118,7 +118,7 @@ function fieldsByKind(
   }));
   const confChange = struct<ConfChange>("a change", {
     transition: optional(t.keyof({ auto: null, jointImplicit: null, jointExplicit: null }), NO_CHANGE.transition),
-    changes: required(t.readonlyArray(struct<ConfChange["changes"][number]>("a membership change", {
+    changes: required(arrayOf(struct<ConfChange["changes"][number]>("a membership change", {
       type: required(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
       id: required(nonNegativeInteger),
     }))),
@@ -136,8 +136,8 @@ function fieldsByKind(
     boolean: required(t.boolean),
     bytes: optional(bytes, NO_BYTES),
     position: optional(position, ORIGIN),
-    entries: optional(t.readonlyArray(entry(fullEntry)), []),
-    proposals: required(t.readonlyArray(proposal(struct<Proposal>("a proposal", content), confChange))),
+    entries: optional(arrayOf(entry(fullEntry)), []),
+    proposals: required(arrayOf(proposal(struct<Proposal>("a proposal", content), confChange))),
     snapshot: required(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
     configuration,
     confChange: required(confChange),

@@ -1,7 +1,7 @@
 // Object codecs with default values and errors that name the offending field.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import type { JsonCodec } from "./values.ts";
+import { type JsonCodec, validatePart } from "./values.ts";
 import { listInWords } from "../runtime/words.ts";
 
 /** A field's codec and default. Without a default, the field is required. */
@@ -10,7 +10,10 @@ export interface Field<A> {
   readonly absent?: A;
   /** Whether the field may be missing from the decoded object too. */
   readonly isOmissible?: boolean;
-  /** Whether the value follows from the other fields, so that an object without it is still complete. */
+  /**
+   * Whether the value follows from the other fields, so that an object without it is still complete. The value `absent` is
+   * then not written.
+   */
   readonly isDerived?: boolean;
 }
 
@@ -49,37 +52,62 @@ export function completeStruct<A extends object>(name: string, members: FieldsOf
 }
 
 function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHandwritten: boolean): JsonCodec<A> {
-  const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
-  const names = known.map(([key]) => key).filter((key) => key !== "type");
-  const fieldsIn = (value: object): typeof known =>
-    known.filter(([key, { isOmissible }]) => !isOmissible || Reflect.get(value, key) !== undefined);
-  return new t.Type<A, unknown>(
-    name,
-    (value): value is A => isObject(value) && fieldsIn(value).every(([key, { codec }]) => codec.is(value[key])),
-    (value, context) => {
-      if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${previewJson(value)}`);
-      const fails = (key: string, why: string, type: t.UnknownType = t.unknown): t.Validation<A> =>
-        t.failure(value[key], t.appendContext(context, key, type, value[key]), why);
-      const decoded: Record<string, unknown> = {};
-      for (const [key, { absent, codec, isDerived }] of fieldsIn(value)) {
-        if (value[key] === undefined) {
-          const hasDefault = absent !== undefined && (isHandwritten || isDerived);
-          if (!hasDefault) return fails(key, `it is missing, but ${name} requires it`);
-          decoded[key] = absent;
-          continue;
-        }
-        const member = codec.validate(value[key], t.appendContext(context, key, codec, value[key]));
+  const entries: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
+  // All fields get the same shape, because the loops below run for every entry of every message.
+  const fields = entries.map(([key, { absent, codec, isDerived = false, isOmissible = false }]) => ({
+    key,
+    absent,
+    codec,
+    isDerived,
+    isOmissible,
+  }));
+  const is = (value: unknown): value is A =>
+    isObject(value) &&
+    fields.every(({ codec, isOmissible, key }) => (isOmissible && value[key] === undefined) || codec.is(value[key]));
+
+  function validate(value: unknown, context: t.Context): t.Validation<A> {
+    if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${previewJson(value)}`);
+    const decoded: Record<string, unknown> = {};
+    for (const { absent, codec, isDerived, isOmissible, key } of fields) {
+      const given = value[key];
+      if (given !== undefined) {
+        const member = validatePart(codec, given, context, key);
         if (E.isLeft(member)) return member;
         decoded[key] = member.right;
+      } else if (!isOmissible) {
+        const hasDefault = absent !== undefined && (isHandwritten || isDerived);
+        if (!hasDefault) return fieldFailure(value, context, key, `it is missing, but ${name} requires it`);
+        decoded[key] = absent;
       }
-      const unknown = Object.keys(value).find((key) => !Object.hasOwn(members, key));
-      if (unknown === undefined || !isHandwritten) return t.success(decoded as A); // every field of `A` was decoded
-      const others = names.length === 0 ? "nothing else" : listInWords(names);
-      return fails(unknown, `${name} has no such field; it accepts ${others}`, UNKNOWN_FIELD);
-    },
-    (value) =>
-      Object.fromEntries(fieldsIn(value).map(([key, { codec }]) => [key, codec.encode(Reflect.get(value, key))])),
-  );
+    }
+    const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(members, key)) : undefined;
+    if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
+    const names = Object.keys(members).filter((key) => key !== "type");
+    const others = names.length === 0 ? "nothing else" : listInWords(names);
+    return fieldFailure(value, context, unknown, `${name} has no such field; it accepts ${others}`, UNKNOWN_FIELD);
+  }
+
+  function encode(value: A): unknown {
+    const json: Record<string, unknown> = {};
+    for (const { absent, codec, isDerived, isOmissible, key } of fields) {
+      const member = value[key as keyof A];
+      const isLeftOut = isDerived ? member === absent : isOmissible && member === undefined;
+      if (!isLeftOut) json[key] = codec.encode(member);
+    }
+    return json;
+  }
+
+  return new t.Type<A, unknown>(name, is, validate, encode);
+}
+
+function fieldFailure(
+  object: Readonly<Record<string, unknown>>,
+  context: t.Context,
+  key: string,
+  why: string,
+  type: t.UnknownType = t.unknown,
+): t.Validation<never> {
+  return t.failure(object[key], t.appendContext(context, key, type, object[key]), why);
 }
 
 /** The codec of an object that a program wrote. It has no defaults, and fields of newer versions are ignored. */

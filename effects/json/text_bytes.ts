@@ -1,14 +1,15 @@
 // Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../core/entry.ts";
+import { equalBytes } from "../runtime/bytes.ts";
 import { isInstance } from "../runtime/realm.ts";
 import { bytes as base64, type JsonCodec } from "./values.ts";
 import { isObject, previewJson, required, struct } from "./struct.ts";
 
 const ENCODER = new TextEncoder();
-const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+/** It replaces invalid bytes by U+FFFD. A fatal decoder takes several times as long in Deno. */
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Control characters other than tab and line breaks. */
 // deno-lint-ignore no-control-regex
@@ -34,7 +35,7 @@ export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
     if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
     return t.failure(value, context, `expected a string or {"base64":"…"}, got ${previewJson(value)}`);
   },
-  (value) => E.toUnion(printableText(value)),
+  (value) => printableText(value) ?? base64Object.encode({ base64: value }),
 );
 
 /** The bytes of a stringified `Uint8Array` (`{"0":97}`) or Node.js `Buffer` (`{"type":"Buffer","data":[97]}`). */
@@ -48,11 +49,12 @@ function isByte(value: unknown): value is number {
   return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= 255;
 }
 
-function printableText(value: Bytes): Either<unknown, string> {
+function printableText(value: Bytes): string | null {
   try {
     const text = DECODER.decode(value);
-    return CONTROL_CHARACTERS.test(text) ? E.left(base64Object.encode({ base64: value })) : E.right(text);
+    const isExact = !text.includes("\ufffd") || equalBytes(ENCODER.encode(text), value);
+    return isExact && !CONTROL_CHARACTERS.test(text) ? text : null;
   } catch {
-    return E.left(base64Object.encode({ base64: value }));
+    return null; // it is too long for a string
   }
 }

@@ -1,13 +1,12 @@
 // The JSON dialect that hosts and message logs write: bytes are text where possible, and sizes are left out where they
 // follow from the other fields. A message log also reads short forms, which this dialect refuses.
 import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Entry, entryAt, type Proposal, proposal as proposalOf } from "../../core/entry.ts";
 import { type JsonDialect, UNKNOWN_SIZE } from "./message.ts";
 import { completeStruct, isObject } from "./struct.ts";
-import { type JsonCodec, option } from "./values.ts";
+import { type JsonCodec, mapCodec, option } from "./values.ts";
 import { bytes } from "./text_bytes.ts";
 
 export const TEXT_DIALECT: JsonDialect = {
@@ -29,22 +28,24 @@ function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
 
 /** Omits a proposal's `size` where it follows from the other fields. */
 export function sizedProposal(full: JsonCodec<Proposal>): JsonCodec<Proposal> {
-  return new t.Type<Proposal, unknown>(
+  return mapCodec<Proposal, Proposal>(
     full.name,
+    full,
     full.is,
-    (value, context) => pipe(full.validate(value, context), E.map(withProposalSize)),
-    (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
+    (value) => E.right(withProposalSize(value)),
+    (value) => {
+      const { data, size, type } = value;
+      return size === proposalOf(data, type).size ? { type, data, size: UNKNOWN_SIZE } : value;
+    },
   );
 }
 
 /** The same for an entry. */
 export function sizedEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
-  return new t.Type<Entry, unknown>(
-    full.name,
-    full.is,
-    (value, context) => pipe(full.validate(value, context), E.map(withEntrySize)),
-    (value) => withoutSize(full.encode(value), value.size === withEntrySize({ ...value, size: UNKNOWN_SIZE }).size),
-  );
+  return mapCodec<Entry, Entry>(full.name, full, full.is, (value) => E.right(withEntrySize(value)), (value) => {
+    const unsized = { ...value, size: UNKNOWN_SIZE };
+    return withEntrySize(unsized).size === value.size ? unsized : value;
+  });
 }
 
 function withProposalSize(proposal: Proposal): Proposal {
@@ -54,10 +55,4 @@ function withProposalSize(proposal: Proposal): Proposal {
 /** Computes the size of an entry that was read without one. */
 export function withEntrySize(entry: Entry): Entry {
   return entry.size === UNKNOWN_SIZE ? entryAt(proposalOf(entry.data, entry.type), entry.index, entry.term) : entry;
-}
-
-function withoutSize(json: unknown, follows: boolean): unknown {
-  if (!follows || !isObject(json)) return json;
-  const { size: _, ...others } = json;
-  return others;
 }

@@ -1,7 +1,6 @@
 // JSON codecs of primitive values, and combinators.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
@@ -12,6 +11,24 @@ import { isInstance } from "../runtime/realm.ts";
 /** A codec between a value and its JSON. */
 export type JsonCodec<A> = t.Type<A, unknown>;
 
+/** Stands for a context that has not been built. The errors of a validation with it must not be shown. */
+const NO_CONTEXT: t.Context = [];
+
+/**
+ * Validates the field or item `key` of the value at `context`. The context of errors would take most of the time, so it is
+ * built only after a failure, by validating again.
+ */
+export function validatePart<A>(
+  codec: JsonCodec<A>,
+  value: unknown,
+  context: t.Context,
+  key: string | number,
+): t.Validation<A> {
+  const result = codec.validate(value, NO_CONTEXT);
+  if (E.isRight(result) || context === NO_CONTEXT) return result;
+  return codec.validate(value, t.appendContext(context, String(key), codec, value));
+}
+
 /** Extends `raw` with a conversion. `decode` returns an error message as a `Left`. */
 export function mapCodec<R, A>(
   name: string,
@@ -20,21 +37,25 @@ export function mapCodec<R, A>(
   decode: (value: R) => Either<string, A>,
   encode: (value: A) => R,
 ): JsonCodec<A> {
-  const codec = new t.Type<A, R, R>(
-    name,
-    is,
-    (value, context) => pipe(decode(value), E.match((why) => t.failure(value, context, why), t.success)),
-    encode,
-  );
-  return raw.pipe(codec, name);
+  const validate: t.Validate<unknown, A> = (value, context) => {
+    const valid = raw.validate(value, context);
+    if (E.isLeft(valid)) return valid;
+    const decoded = decode(valid.right);
+    return E.isLeft(decoded) ? t.failure(valid.right, context, decoded.left) : decoded;
+  };
+  return new t.Type<A, unknown>(name, is, validate, (value) => raw.encode(encode(value)));
 }
 
-export const nonNegativeInteger: JsonCodec<number> = mapCodec(
+export const nonNegativeInteger: JsonCodec<number> = new t.Type<number, unknown>(
   "non-negative integer",
-  t.number,
   (value): value is number => typeof value === "number" && isWhole(value),
-  (value) => isWhole(value) ? E.right(value) : E.left(`expected a non-negative integer, got ${value}`),
-  (value) => value,
+  (value, context) => {
+    if (typeof value !== "number") return t.failure(value, context);
+    return isWhole(value)
+      ? t.success(value)
+      : t.failure(value, context, `expected a non-negative integer, got ${value}`);
+  },
+  t.identity,
 );
 
 /** Any number. Values that JSON lacks, such as `Infinity`, are strings. */
@@ -63,17 +84,38 @@ export const bytes: JsonCodec<Bytes> = mapCodec(
 /** Like `t.readonlyArray`, whose result can be its input. This one is a copy, so the input may change afterwards. */
 export function arrayOf<A>(item: JsonCodec<A>): JsonCodec<readonly A[]> {
   const array = t.readonlyArray(item);
-  return mapCodec<readonly A[], readonly A[]>(array.name, array, array.is, (items) => E.right([...items]), t.identity);
+  const validate: t.Validate<unknown, readonly A[]> = (value, context) => {
+    if (!Array.isArray(value)) return array.validate(value, context);
+    const items: A[] = [];
+    for (const one of value) {
+      const decoded = item.validate(one, NO_CONTEXT);
+      if (E.isLeft(decoded)) return context === NO_CONTEXT ? decoded : array.validate(value, context);
+      items.push(decoded.right);
+    }
+    return t.success(items);
+  };
+  return new t.Type<readonly A[], unknown>(
+    array.name,
+    array.is,
+    validate,
+    (items) => items.map((one) => item.encode(one)),
+  );
 }
 
 /** Encodes `None` as null. */
 export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
-  return mapCodec(
+  const nullable = t.union([t.null, codec]);
+  return new t.Type<Option<A>, unknown>(
     `${codec.name} or null`,
-    t.union([t.null, codec]),
     (value): value is Option<A> => typeof value === "object" && value !== null && "_tag" in value,
-    (value): Either<string, Option<A>> => E.right(value === null ? O.none : O.some(value)),
-    (value) => O.isNone(value) ? null : value.value,
+    (value, context) => {
+      if (value === null) return t.success(O.none);
+      const decoded = codec.validate(value, NO_CONTEXT);
+      if (E.isRight(decoded)) return t.success(O.some(decoded.right));
+      const explained = nullable.validate(value, context); // its errors name both alternatives
+      return E.isLeft(explained) ? explained : decoded;
+    },
+    (value) => O.isNone(value) ? null : codec.encode(value.value),
   );
 }
 

@@ -63,17 +63,24 @@ function plainJson<A>(name: CodecName): Codec<A> {
   };
 }
 
+/** It visits every value of a snapshot while the host is blocked, so it uses plain loops. */
 function findNonJson(value: unknown): string | null {
   if (value === null || typeof value === "string" || typeof value === "boolean") return null;
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
   if (typeof value !== "object") return `a value of type ${typeof value}`;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) {
+      const lost = findNonJson(value[i]);
+      if (lost !== null) return `${lost} in ${i}`;
+    }
+    return null;
+  }
   const prototype = Object.getPrototypeOf(value);
-  const isPlain = Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
+  const isPlain = prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
   if (!isPlain) return `an instance of ${value.constructor?.name}`;
-  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const item = Reflect.get(value, key);
-    const isOptionalField = item === undefined && !Array.isArray(value);
-    const lost = isOptionalField ? null : findNonJson(item);
+  for (const key of Object.keys(value)) {
+    const item = (value as Record<string, unknown>)[key];
+    const lost = item === undefined ? null : findNonJson(item); // JSON omits such a field
     if (lost !== null) return `${lost} in ${formatValue(key)}`;
   }
   return null;
