@@ -1,5 +1,6 @@
 // The decisions of `startHost` about a follower that is far behind: when a snapshot or a probe is sent again, and from
-// where the follower will continue. A message that is repeated too early competes with its own original for the link.
+// where the follower will continue. A message that is repeated too early competes with its own original for the link, so
+// the host drops it. To the reducer that is a loss, after which it tries again.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { positionOf } from "../configuration.ts";
@@ -23,16 +24,22 @@ export interface Transfer {
   readonly copies: number;
   /** The size of the newest one. */
   readonly bytes: number;
-  /** The ticks until the newest one counts as lost. */
+  /** The ticks until another copy may be sent. */
   readonly ticksLeft: number;
 }
 
-/** The wait doubles with each copy, so that the copies of a large snapshot do not congest a slow link. */
-export function afterSending({ log, options }: Node, before: Option<Transfer>, { data, index }: Snapshot): Transfer {
-  const copies = O.isSome(before) ? before.value.copies : 0;
-  const oldest = copies > 0 && O.isSome(before) ? before.value.indexes.find((one) => log.knows(one)) : undefined;
+/** Returns none if the snapshot must be dropped. The wait between copies starts at an election timeout, and doubles. */
+export function afterSnapshot(
+  { log, options }: Node,
+  before: Option<Transfer>,
+  { data, index }: Snapshot,
+): Option<Transfer> {
+  const unacknowledged = O.isSome(before) && before.value.copies > 0 ? before.value : undefined;
+  if (unacknowledged !== undefined && unacknowledged.ticksLeft > 0) return O.none;
+  const copies = unacknowledged?.copies ?? 0;
+  const oldest = unacknowledged?.indexes.find((one) => log.knows(one)) ?? index;
   const ticksLeft = options.electionTick * Math.min(2 ** copies, MAX_SNAPSHOT_TIMEOUTS);
-  return { indexes: [oldest ?? index, index], copies: copies + 1, bytes: data.length, ticksLeft };
+  return O.some({ indexes: [oldest, index], copies: copies + 1, bytes: data.length, ticksLeft });
 }
 
 /**
@@ -48,7 +55,7 @@ export function afterTick({ options }: Node, transfer: Transfer, hasAnswered: bo
 /**
  * - `Over`: the follower has caught up or left, or the node no longer leads.
  * - `Acknowledged`: the follower has the newest snapshot.
- * - `Lost`: the reducer waits for a snapshot whose time is up.
+ * - `Lost`: the wait for the acknowledgement has ended.
  */
 export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: Transfer): TransferStatus {
   const progress = progressOf(node, peer);
@@ -56,7 +63,7 @@ export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: Trans
   const { match, state } = progress.value;
   if (state !== "snapshot" && match >= node.applied) return "Over";
   if (match >= indexes[1]) return "Acknowledged";
-  return state === "snapshot" && ticksLeft <= 0 ? "Lost" : "InFlight";
+  return ticksLeft <= 0 ? "Lost" : "InFlight";
 }
 
 export type TransferStatus = "Over" | "Acknowledged" | "Lost" | "InFlight";

@@ -3,6 +3,7 @@ import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/asser
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { getEventListeners } from "node:events";
+import { step } from "../../core/mod.ts";
 import { type HostWrite, memoryHostStorage } from "../../effects/host/mod.ts";
 import { type Procedure, Requests } from "../../effects/host/shell/requests.ts";
 import { settingsOf } from "../../effects/host/shell/settings.ts";
@@ -149,6 +150,17 @@ Deno.test("startHost: a large snapshot is not repeated while heartbeats queue up
   cluster.writeMs = () => 300;
   await cluster.clock.advance(5_000);
   assertEquals([cluster.host(3).state.slice(5_000), snapshotsSent(cluster)], ["abc", 1]);
+});
+
+Deno.test("startHost: the reducer learns the outcome of each snapshot within an election timeout", async () => {
+  const statuses: unknown[] = [];
+  await using cluster = await withFollowerBehind([], {
+    machine: { ...TEXT_MACHINE, initial: "x".repeat(5_000) },
+    step: (node, message) => (message.type === "SnapshotStatus" && statuses.push(message), step(node, message)),
+  });
+  cluster.crash(3);
+  await cluster.clock.advance(1_000);
+  assertEquals(statuses, [{ type: "SnapshotStatus", peer: 3, arrived: false }]);
 });
 
 Deno.test("startHost: a snapshot that never arrives causes one warning, and a slow one none", async () => {

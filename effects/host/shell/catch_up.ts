@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import {
   afterProbe,
-  afterSending,
+  afterSnapshot,
   afterTick,
   isLargeProbe,
   neededBy,
@@ -12,7 +12,7 @@ import {
   statusOf,
   type Transfer,
 } from "../../../core/host/catch_up.ts";
-import type { PeerMessage, SnapshotStatus } from "../../../core/message.ts";
+import type { InstallSnapshot, PeerMessage, SnapshotStatus } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 
 /** With the doubling wait, this many copies take 15 election timeouts. */
@@ -23,14 +23,14 @@ export class CatchUp {
   readonly #probes = new Map<NodeId, Probing>();
   /** The peers with a transfer that have sent a message since the last tick. */
   readonly #answering = new Set<NodeId>();
+  /** The tick at which the reducer has sent each peer a snapshot whose outcome it has not been given. */
+  readonly #unreported = new Map<NodeId, number>();
   #ticks = 0;
 
   /** Notes an outgoing message. Returns false if it must be dropped, which to Raft is a loss. */
   admit(node: Node, message: PeerMessage): boolean {
     const { to } = message;
-    if (message.type === "InstallSnapshot") {
-      this.#transfers.set(to, afterSending(node, O.fromNullable(this.#transfers.get(to)), message.snapshot));
-    }
+    if (message.type === "InstallSnapshot") return this.#admitSnapshot(node, message);
     if (message.type !== "Append" || !isLargeProbe(node, message)) return true;
     const probing = afterProbe(node, O.fromNullable(this.#probes.get(to)), message, this.#ticks);
     if (O.isSome(probing)) this.#probes.set(to, probing.value);
@@ -53,21 +53,27 @@ export class CatchUp {
     }
   }
 
-  /** Passes each outcome that the reducer may be waiting for to `report`. */
+  /** Passes each new outcome to `report`. One that is still unknown after an election timeout is a failure. */
   review(node: Node, report: (status: SnapshotStatus) => void): void {
     for (const [peer, transfer] of this.#transfers) {
       const status = statusOf(node, peer, transfer);
       if (status === "Over") this.#transfers.delete(peer);
-      if (status === "Acknowledged" && transfer.copies > 0) {
-        this.#transfers.set(peer, { ...transfer, copies: 0 });
-        // The reducer resumes by itself, unless it has compacted the entries after that snapshot.
-        report({ type: "SnapshotStatus", peer, arrived: true });
-      }
-      if (status === "Lost") {
-        if (transfer.copies === LOST_COPIES_BEFORE_WARNING) warn(node.id, peer, transfer);
-        report({ type: "SnapshotStatus", peer, arrived: false });
-      }
+      if (status === "Acknowledged" && transfer.copies > 0) this.#transfers.set(peer, { ...transfer, copies: 0 });
+      const sentAt = this.#unreported.get(peer);
+      if (sentAt === undefined || (status === "InFlight" && this.#ticks < sentAt + node.options.electionTick)) continue;
+      this.#unreported.delete(peer);
+      report({ type: "SnapshotStatus", peer, arrived: status === "Acknowledged" || status === "Over" });
     }
+  }
+
+  #admitSnapshot(node: Node, { snapshot, to }: InstallSnapshot): boolean {
+    this.#unreported.set(to, this.#ticks);
+    const before = this.#transfers.get(to);
+    const transfer = afterSnapshot(node, O.fromNullable(before), snapshot);
+    if (O.isNone(transfer)) return false;
+    if (before?.copies === LOST_COPIES_BEFORE_WARNING) warn(node.id, to, before);
+    this.#transfers.set(to, transfer.value);
+    return true;
   }
 }
 
