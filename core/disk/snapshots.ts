@@ -1,7 +1,7 @@
 // Whether a disk has room to make, stream, receive or restore a snapshot, and how far to compact the log to make room.
 import type { NodeId } from "../entry.ts";
-import { type DiskObservation, type DiskVerdict, hasMajority, type MemberReport } from "./assess.ts";
-import { isAmple, MARKS, roomAbove, usableRoom, type Volume, withReserve } from "./reserve.ts";
+import { type DiskObservation, type DiskVerdict, hasMajority } from "./assess.ts";
+import { isAmple, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
 
 /** A snapshot file up to this share of the reserve is too small to block writes. */
 const SMALL_FILE_SHARE = 0.0625;
@@ -30,8 +30,8 @@ const MARGIN = 1.1;
 /** A file that is deleted as it is read returns its space in steps of this size. */
 const READ_STEP_BYTES = 1 << 20;
 
-const FIRST_RETRY_MS = 60_000;
-const MAX_RETRY_MS = 60 * 60_000;
+/** What a database may hold in memory during a load. */
+const BUFFERED_BYTES = 4 << 20;
 
 /** Roughly what an entry takes on disk besides its data, if it has a record of its own. */
 const RECORD_OVERHEAD_BYTES = 48;
@@ -72,11 +72,6 @@ export function isUnderestimate({ insufficientBytes, size }: FailedLoad): boolea
   return insufficientBytes < IMPLAUSIBLE_FACTOR * size;
 }
 
-/** How long a node without room waits to attempt a snapshot again. Each attempt may cost a whole transfer. */
-export function retryDelayMs(earlierRetries: number): number {
-  return Math.min(FIRST_RETRY_MS * 2 ** earlierRetries, MAX_RETRY_MS);
-}
-
 function minRestoreFactor(failed: FailedLoad | null): number {
   return Math.max(RESTORE_FACTOR, failed === null ? 0 : MARGIN * failed.insufficientBytes / failed.size);
 }
@@ -102,34 +97,23 @@ export function neededFreeBytes(
   durableBytes: number,
   failed: FailedLoad | null,
 ): number {
-  const expected = failed === null
-    ? Math.min(durableBytes / size, COPY_FACTOR)
-    : Math.min(failed.writtenBytes / Math.max(1, failed.readBytes), MAX_EXTRAPOLATED_FACTOR);
+  const expected = failed === null ? Math.min(durableBytes / size, COPY_FACTOR) : extrapolatedFactor(failed);
   const loadBytes = size * MARGIN * expected + Math.min(size, READ_STEP_BYTES);
   return Math.max(size * minRestoreFactor(failed), loadBytes) + (disk?.reserveBytes ?? 0);
 }
 
-/** What a leader knows of a member. */
-export interface MemberProgress extends Pick<MemberReport, "applied" | "space"> {
-  readonly match: number;
-  /** Whether it has not taken the last snapshot that the leader offered. */
-  readonly hasDeclined: boolean;
-  /** Whether it reports that it has no usable state, and no room to load one. */
-  readonly waitsForRoom: boolean;
+/**
+ * The free space to ask for after a load at the start, which keeps its file. The operator has to start the node for each
+ * further attempt, and a load that ends early reveals little, so the unread part counts at least as a usual copy.
+ */
+export function neededToStart(disk: Volume, failed: FailedLoad): number {
+  const unreadBytes = (failed.size - failed.readBytes) * Math.max(COPY_FACTOR, extrapolatedFactor(failed));
+  // The state machine may have buffered a part of what it has read.
+  return MARGIN * (failed.writtenBytes + unreadBytes) + Math.min(failed.size, BUFFERED_BYTES) + disk.reserveBytes;
 }
 
-/**
- * Whether a member needs a snapshot, because the leader's log is `compacted` up to that index, and has no room for it.
- * Such a member answers its leader, but takes no entries. One that is receiving or loading a snapshot is not stranded.
- */
-export function isStranded(member: MemberProgress, compacted: number, stateBytes: number): boolean {
-  const { applied, hasDeclined, match, space, waitsForRoom } = member;
-  if (applied >= compacted) return false;
-  // A member whose load has failed has acknowledged the snapshot, so only its report reveals it.
-  if (waitsForRoom) return true;
-  // A transfer also fails if its connection breaks.
-  const isTight = space !== undefined && missingRoom(withReserve(space, stateBytes), stateBytes, 0, true) > 0;
-  return match < compacted && hasDeclined && isTight;
+function extrapolatedFactor({ readBytes, writtenBytes }: FailedLoad): number {
+  return Math.min(writtenBytes / Math.max(1, readBytes), MAX_EXTRAPOLATED_FACTOR);
 }
 
 /** A peer's snapshot that does not fit beside this node's state. */
@@ -172,9 +156,17 @@ export function neededWithoutSnapshot({ samples }: DiskVerdict, seen: DiskObserv
   return [...seen.reports].filter(([id]) => id !== seen.self && lacksRoom(id)).map(([, { applied }]) => applied);
 }
 
-/** Whether a durable state machine's copy of a snapshot fits beside the file. */
-export function copyFits(disk: Volume | undefined, size: number): boolean {
-  return usableRoom(disk) >= COPY_FACTOR * size;
+export interface PlannedLoad {
+  /** The size of the snapshot's file. */
+  readonly size: number;
+  /** Whether a peer has just sent it. A file that is found at the start may be the last copy, whoever else is a member. */
+  readonly isFromPeer: boolean;
+  readonly hasFailedBefore: boolean;
+}
+
+/** Whether to delete a snapshot's file as it is read, because a durable state machine's copy may not fit beside it. */
+export function consumesFile(disk: Volume | undefined, { hasFailedBefore, isFromPeer, size }: PlannedLoad): boolean {
+  return isFromPeer && (hasFailedBefore || usableRoom(disk) < COPY_FACTOR * size);
 }
 
 export interface AppliedLog {

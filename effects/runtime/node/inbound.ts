@@ -71,7 +71,10 @@ interface InboundParts extends NodeContext {
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
   readonly selfWatch: ContainedSelfWatch;
-  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "receive">;
+  readonly snapshots: Pick<
+    MachineSnapshots<never, never, never, never>,
+    "deleteUnlessInstalled" | "has" | "receive" | "room"
+  >;
   readonly stamping: Stamping;
   readonly writes: Pick<Writes<never, never>, "receive">;
 }
@@ -143,13 +146,20 @@ export class Inbound implements WatchingHandler {
   #whyIgnored(message: PeerMessage): IgnoreReason | null {
     const { applier, cluster, settings } = this.#parts;
     if (cluster.isRefused(message.from)) return "PeerRefused";
-    if (message.type === "InstallSnapshot") return this.#storedSnapshots.has(message) ? null : "Unexpected";
+    if (message.type === "InstallSnapshot") return this.#isStored(message) ? null : "Unexpected";
     if (!cluster.isConfirmed(message.from)) return "PeerUnconfirmed";
     if (isForwarded(message) || isProtocolViolation(message)) return "Unexpected";
     if (message.type === "Append" && this.#parts.disk.postpones(message)) return "DiskFull";
     // The leader resends these entries. A repair, however, needs the log to advance.
     const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
     return isBacklogged && message.type === "Append" && message.entries.length > 0 ? "Backlog" : null;
+  }
+
+  /** Two leaders can send the same snapshot at once. Its file is deleted if the first message is ignored. */
+  #isStored(message: InstallSnapshot): boolean {
+    const { engine, snapshots } = this.#parts;
+    const { snapshot } = message;
+    return this.#storedSnapshots.has(message) && (snapshot.index <= engine.node.commit || snapshots.has(snapshot));
   }
 
   /** Answers a request. A duplicate gets no response. */
@@ -236,11 +246,12 @@ export class Inbound implements WatchingHandler {
   #probeResponse(withReport: boolean): ProbeResponse {
     const { applier, clock, disk: { own: disk }, engine: { node }, leadership: { isEligible, priority, stalled } } =
       this.#parts;
+    const { waitsForRoom } = this.#parts.snapshots.room;
     const report: ProbeReport = {
       promiseMs: node.options.promiseMs ?? 0,
       priority,
-      isEligible,
-      ...this.#parts.disk.waitsForSnapshotRoom && { waitsForRoom: true },
+      isEligible: isEligible && !waitsForRoom,
+      ...waitsForRoom && { waitsForRoom: true },
       stalled,
       applied: applier.index,
       disk,
@@ -286,10 +297,13 @@ export class Inbound implements WatchingHandler {
 
   /** The reducer sees `InstallSnapshot` only after the file is durable. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
-    if (this.#parts.cluster.received(from) !== null) return;
-    if (isRepairSnapshot(message)) return this.#parts.integrity.repair.received(message.snapshot);
-    this.#storedSnapshots.add(message);
-    this.#parts.engine.receive([message], () => {});
+    const { cluster, engine, integrity, snapshots } = this.#parts;
+    if (cluster.received(from) === null) {
+      if (isRepairSnapshot(message)) return integrity.repair.received(message.snapshot);
+      this.#storedSnapshots.add(message);
+      engine.receive([message], () => {}); // This runs a whole turn.
+    }
+    snapshots.deleteUnlessInstalled(message.snapshot);
   }
 
   /** Pipelined appends to the peer may have been lost. */

@@ -67,6 +67,7 @@ import { Requests } from "./requests/requests.ts";
 import { type ContainedSelfWatch, startSelfWatch } from "./leadership/self_watch.ts";
 import type { CompleteSettings } from "./contract/settings.ts";
 import { Transfers } from "./leadership/transfers.ts";
+import { SnapshotOffers } from "./replica/snapshot_offers.ts";
 import { MachineSnapshots } from "./replica/snapshots.ts";
 import { Compaction } from "./replica/compaction.ts";
 import type { SystemState } from "./state/system_state.ts";
@@ -207,9 +208,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
+    const offers = new SnapshotOffers({ ...context, cluster, disk, probes });
     const onOutrun = (): void => void this.leadership.notify({ type: "SnapshotOutrun" });
     const snapshots = this.snapshots = new MachineSnapshots(
-      { ...context, applier, disk, machine, network, onOutrun },
+      { ...context, applier, disk, machine, network, offers, onOutrun },
       node.snapshot,
     );
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
@@ -248,7 +250,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     });
 
     // Membership, diagnosis and incoming traffic.
-    const membership = this.membership = new Membership<Reply>({ ...context, cluster, disk, probes, queue, requests });
+    const membership = this.membership = new Membership<Reply>({
+      ...context,
+      cluster,
+      offers,
+      probes,
+      queue,
+      requests,
+    });
     const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
     const changeRequests = this.changeRequests = new ChangeRequests({
       ...context,

@@ -46,6 +46,7 @@ import {
   type StorageError,
   StorageFailure,
 } from "./storage.ts";
+import { DELETE_UNINSTALLED } from "./uninstalled_snapshots.ts";
 
 interface StorageSettings {
   /** The maximum size of a log segment. */
@@ -338,6 +339,10 @@ class OpenFileStorage implements OpenStorage {
 
   space(): DiskSpace | null {
     return this.#parts.folder.space();
+  }
+
+  [DELETE_UNINSTALLED](at: EntryId): void {
+    this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at));
   }
 
   [LOG_HEADROOM](): number {

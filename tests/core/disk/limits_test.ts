@@ -6,15 +6,13 @@ import { roomToFlush, roomToRewrite } from "../../../core/disk/flush.ts";
 import { atQuota, walFillsVolume, withReserve } from "../../../core/disk/reserve.ts";
 import {
   compactionForRoom,
-  copyFits,
+  consumesFile,
   declinesSnapshots,
   discardsState,
   fileFits,
-  isStranded,
-  type MemberProgress,
   missingRoom,
+  neededToStart,
   neededWithoutSnapshot,
-  retryDelayMs,
   streamFillsDisk,
 } from "../../../core/disk/snapshots.ts";
 import {
@@ -99,7 +97,10 @@ const LIMITS: Readonly<Record<string, readonly [max: number, holds: (n: number) 
   "a node without usable room declines snapshots": [400, (n) => declinesSnapshots(volume(n))],
   "a snapshot needs room for its remainder": [1_200, (n) => missingRoom(volume(1_500), n, 100, false) === 0],
   "a durable state needs a tenth more": [1_000, (n) => missingRoom(volume(1_501), n, 0, true) === 0],
-  "a snapshot file stays if twice its size is free": [300, (n) => copyFits(volume(1_000), n)],
+  "a snapshot file stays if twice its size is free": [
+    300,
+    (size) => !consumesFile(volume(1_000), { size, isFromPeer: true, hasFailedBefore: false }),
+  ],
   "the state is discarded only if that makes enough room": [500, (n) => discards({ missingBytes: n })],
   "the state is discarded only for a snapshot beyond the log": [9, (n) => !discards({ index: n })],
   "the state is discarded only if a majority is beyond the log": [9, (n) => discards({ index: 20, lastIndex: n })],
@@ -175,25 +176,22 @@ describe("The limits of a disk", () => {
   });
 });
 
-Deno.test("the wait for another attempt at a snapshot doubles from a minute to an hour", () => {
-  assertEquals([0, 1, 5, 6, 10_000].map((retries) => retryDelayMs(retries) / 60_000), [1, 2, 32, 60, 60]);
+Deno.test("a load deletes its file only if a peer has just sent it", () => {
+  const consumes = (freeBytes: number, isFromPeer: boolean, hasFailedBefore: boolean): boolean =>
+    consumesFile(volume(freeBytes), { size: 1_000, isFromPeer, hasFailedBefore });
+  assertEquals([consumes(0, true, false), consumes(9_000, true, true)], [true, true]);
+  assertEquals([consumes(0, false, false), consumes(9_000, false, true)], [false, false]);
 });
 
-Deno.test("a member is stranded only if it needs a snapshot, and has no room for it", () => {
-  const stranded = { applied: 9, match: 9, hasDeclined: true, waitsForRoom: false, space: volume(5_000) };
-  const rows: readonly (readonly [changes: Partial<MemberProgress>, isStranded: boolean])[] = [
-    [{}, true],
-    [{ applied: 10 }, false],
-    [{ match: 10 }, false],
-    [{ hasDeclined: false }, false],
-    [{ space: volume(9_000) }, false],
-    [{ space: undefined }, false],
-    [{ waitsForRoom: true, match: 10, hasDeclined: false, space: undefined }, true],
-    [{ waitsForRoom: true, applied: 10 }, false],
-  ];
-  for (const [changes, expected] of rows) {
-    assertEquals(isStranded({ ...stranded, ...changes }, 10, 5_000), expected, JSON.stringify(changes));
+Deno.test("after a failed start, the unread part of a snapshot counts two to four times", () => {
+  const rows = [[0, 0, 2_000], [100, 100, 1_900], [100, 300, 3_000], [100, 900, 4_500], [1_000, 1_200, 1_200]];
+  for (const [readBytes, writtenBytes, stateBytes] of rows) {
+    const needed = neededToStart(volume(0), { size: 1_000, readBytes, writtenBytes, insufficientBytes: writtenBytes });
+    assertEquals(needed, 1.1 * stateBytes + 1_000 + volume(0).reserveBytes, `${readBytes}, ${writtenBytes}`);
   }
+  const size = 1 << 30;
+  const complete = { size, readBytes: size, writtenBytes: 0, insufficientBytes: 0 };
+  assertEquals(neededToStart(volume(0), complete), (4 << 20) + volume(0).reserveBytes);
 });
 
 Deno.test("a volume at a quota counts as empty only if its free space hides the quota", () => {

@@ -28,14 +28,14 @@ import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { MemberChanges, MemberStatus, ProposeError, RequestOptions } from "../contract/raft_node.ts";
-import type { DiskWatch } from "../replica/disk_space.ts";
+import type { SnapshotOffers } from "../replica/snapshot_offers.ts";
 import type { Requests } from "../requests/requests.ts";
 import { isNodeId } from "../contract/settings.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
 
 interface MembershipParts<Reply> extends NodeContext {
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "isStranded">;
+  readonly offers: Pick<SnapshotOffers, "isStranded">;
   readonly probes: PeerProbes;
   readonly queue: Pick<WriteQueue<never, Reply>, "add">;
   readonly requests: Requests;
@@ -127,10 +127,10 @@ export class Membership<Reply> {
 
   /** Only messages that arrive from now on prove a member live: it may have failed a moment ago. */
   #quorumCheck(changes: MemberChanges): () => boolean {
-    const { clock, cluster, disk, engine } = this.#parts;
+    const { clock, cluster, engine, offers } = this.#parts;
     const since = clock.now();
     const isLive = (id: NodeId): boolean =>
-      id === engine.node.id || (cluster.heardAt(id) > since && !disk.isStranded(id));
+      id === engine.node.id || (cluster.heardAt(id) > since && !offers.isStranded(id));
     return () => {
       const { configuration } = engine.node;
       return changes.force === true ||
@@ -325,7 +325,8 @@ export function explainRejection(error: ProposeError, current: ConfigurationIds,
   if (changes.force) return error;
   const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +
     `(${voters.join(", ")}). Start or remove the unreachable members first, or force the change. ` +
-    "A voter that has no room for the snapshot that it needs counts as unreachable.";
+    "A voter that has no room for the snapshot that it needs counts as unreachable. " +
+    "So does one with little room, until it has accepted that snapshot.";
   return { ...error, message };
 }
 

@@ -506,7 +506,7 @@ export interface ProbeReport extends Report {
   readonly promiseMs: number;
   /** Whether the node is fit to take over leadership. */
   readonly isEligible: boolean;
-  /** Set if the node is not eligible, and applies nothing until it has room for a snapshot. */
+  /** Set if the node has no room for the snapshot that it needs. It is then not eligible. */
   readonly waitsForRoom?: true;
   readonly stalled: StalledComponent | null;
   /** Absent if the size of the node's volume is unknown, or the node runs an older release. */

@@ -354,7 +354,8 @@ export class Applier<Command, Reply, Query, Answer> {
     const wasSuspended = this.corruption !== null;
     const isRepair = wasSuspended && this.awaitedIndex === 0;
     try {
-      const result = await loadSnapshot(this.#parts, snapshot, { isRepair, hasFailedBefore: this.failedLoad !== null });
+      const hasFailedBefore = this.failedLoad !== null;
+      const result = await loadSnapshot(this.#parts, snapshot, { hasFailedBefore, isFromPeer: true, isRepair });
       if (result.type === "NoRoom") return this.#abandonLoad(snapshot, result, isRepair);
       if (result.type === "Missing") {
         throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);

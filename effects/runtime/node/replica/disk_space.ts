@@ -1,7 +1,7 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
 // Also raises the alarm for a deleted data directory.
 import * as O from "fp-ts/lib/Option.js";
-import { isLearner, positionOf } from "../../../../core/configuration.ts";
+import { isLearner } from "../../../../core/configuration.ts";
 import {
   assessDisks,
   type DiskObservation,
@@ -15,7 +15,6 @@ import {
   type DeclinedSnapshot,
   declinesSnapshots,
   discardsState,
-  isStranded,
   neededWithoutSnapshot,
 } from "../../../../core/disk/snapshots.ts";
 import {
@@ -31,12 +30,11 @@ import {
   takesEntries,
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
-import type { Append, InstallSnapshot } from "../../../../core/message.ts";
+import type { Append } from "../../../../core/message.ts";
 import { isUnlinked } from "../../disk/unlinked.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
-import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
 import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
 import { borrowedBytes, neededSpaceAlarm, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
@@ -63,8 +61,6 @@ export class DiskWatch {
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
   readonly #parts: DiskWatchParts;
-  /** The peers whose last snapshot transfer has failed, each with the message of the next, if it has begun. */
-  readonly #failedOffers = new Map<NodeId, InstallSnapshot | null>();
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
   #assessed: DiskObservation | undefined;
@@ -104,7 +100,7 @@ export class DiskWatch {
 
   /** Measures this node's volume now. */
   measure(): DiskStatus | undefined {
-    const measured = diskOf(this.#parts.storage, this.#stateBytes);
+    const measured = diskOf(this.#parts.storage, this.stateBytes);
     const isAtQuota = obstacleOf(this.#parts.machine.durability)?.cause === "quota";
     const own = this.own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
     const storage: OpenStorage & WithLogHeadroom = this.#parts.storage;
@@ -113,7 +109,8 @@ export class DiskWatch {
     return own;
   }
 
-  get #stateBytes(): number {
+  /** The size of the durable state if it is known, and otherwise that of the latest snapshot. */
+  get stateBytes(): number {
     return this.#parts.machine.durability?.size?.() ?? this.snapshotBytes;
   }
 
@@ -227,30 +224,6 @@ export class DiskWatch {
     return declinesSnapshots(this.#verdict.samples.get(id)?.disk);
   }
 
-  /** Call when the transfer of a snapshot to a peer begins. */
-  snapshotOffered(message: InstallSnapshot): void {
-    if (this.#failedOffers.has(message.to)) this.#failedOffers.set(message.to, message);
-  }
-
-  /** Call when it has ended. */
-  snapshotSent(id: NodeId, hasArrived: boolean): void {
-    if (hasArrived) this.#failedOffers.delete(id);
-    else this.#failedOffers.set(id, null);
-  }
-
-  /** Whether this node leads, and a peer has no room for the snapshot that it needs. */
-  isStranded(id: NodeId): boolean {
-    const { engine: { node }, probes } = this.#parts;
-    const [position, report] = [positionOf(node.configuration, id), probes.lastReportOf(id)];
-    if (node.role !== "leader" || position < 0 || report === undefined) return false;
-    const { applied, disk: space, waitsForRoom = false } = report;
-    const { match } = node.own.progress[position];
-    const retry = this.#failedOffers.get(id);
-    const hasAccepted = retry === undefined || (retry !== null && !UNACCEPTED_OFFERS.has(retry));
-    const hasDeclined = !hasAccepted || this.declinesSnapshots(id);
-    return isStranded({ applied, hasDeclined, match, space, waitsForRoom }, node.log.snapshot.index, this.#stateBytes);
-  }
-
   discardsStateFor(snapshot: DeclinedSnapshot): boolean {
     return discardsState(snapshot, this.observe());
   }
@@ -313,7 +286,7 @@ export class DiskWatch {
       commit,
       reports,
       leader: O.toNullable(lead),
-      stateBytes: this.#stateBytes,
+      stateBytes: this.stateBytes,
       writtenBytes: this.#writtenBytes,
       mayExcuse: supports(system.cluster.version, "fullMinority"),
     };

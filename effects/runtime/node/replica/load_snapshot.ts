@@ -1,6 +1,12 @@
 // Loads a stored snapshot into the state machine, and measures how far a load has come if it fills the volume.
 import * as O from "fp-ts/lib/Option.js";
-import { copyFits, type FailedLoad, isUnderestimate, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
+import {
+  consumesFile,
+  type FailedLoad,
+  isUnderestimate,
+  neededFreeBytes,
+  neededToStart,
+} from "../../../../core/disk/snapshots.ts";
 import type { Bytes, EntryId } from "../../../../core/entry.ts";
 import { spaceLimitOf } from "../../input/no_space.ts";
 import { isDiskFull } from "../../storage/health.ts";
@@ -27,19 +33,19 @@ export interface NoRoom {
 type LoadResult = { readonly type: "Loaded" | "Missing" } | NoRoom;
 
 /**
- * If a durable state machine's copy may not fit beside the file, or `hasFailedBefore`, the file is deleted as it is read.
+ * A file that `isFromPeer` may be deleted as it is read. Any other is kept, whatever the outcome.
  * Rejects with the state machine's error, unless its cause is that a volume of known size is full.
  */
 export async function loadSnapshot<Command, Reply, Query, Answer>(
   { machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
   at: EntryId,
-  { hasFailedBefore = false, isRepair = false } = {},
+  { hasFailedBefore = false, isFromPeer = false, isRepair = false } = {},
 ): Promise<LoadResult> {
   const stored = O.toNullable(storage.openSnapshot(at));
   if (stored === null) return { type: "Missing" };
   const { size, snapshot } = stored;
   const disk = machine.durability === undefined ? undefined : diskOf(storage, size);
-  const keepsFile = storage.takeSnapshot === undefined || (!hasFailedBefore && copyFits(disk, size));
+  const keepsFile = storage.takeSnapshot === undefined || !consumesFile(disk, { hasFailedBefore, isFromPeer, size });
   if (!keepsFile) stored.close();
   const file = keepsFile ? stored : O.toNullable(storage.takeSnapshot?.(at) ?? O.none);
   if (file === null) return { type: "Missing" };
@@ -67,7 +73,7 @@ export async function loadSnapshot<Command, Reply, Query, Answer>(
       insufficientBytes: Math.min(disk.freeBytes, freeBytes) + (keepsFile ? 0 : size),
     };
     if (keepsFile && !isUnderestimate(load)) throw error;
-    const need = describeFreeSpace(neededFreeBytes(disk, size, 0, load));
+    const need = describeFreeSpace(isFromPeer ? neededFreeBytes(disk, size, 0, load) : neededToStart(disk, load));
     return { type: "NoRoom", error, load, message: `The disk has no room to load a snapshot. The node needs ${need}.` };
   } finally {
     file.close();

@@ -10,7 +10,8 @@
 // 3. `state_repair.ts` fetches another snapshot, unless the leader sends one first.
 //
 // The peers' data may have changed, so a waiting node also repeats the optimistic attempt, at growing intervals.
-import { type FailedLoad, missingRoom, neededFreeBytes, retryDelayMs } from "../../../../core/disk/snapshots.ts";
+import { retryDelayMs } from "../../../../core/disk/retries.ts";
+import { type FailedLoad, missingRoom, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import type { Durability } from "../contract/state_machine.ts";
@@ -40,6 +41,8 @@ interface Offer {
 export class SnapshotRoom {
   /** Whether the state is suspended, and the last snapshot that could have replaced it does not fit. */
   isLacking = false;
+  /** Whether the state is usable but lags, and the last snapshot that could have replaced it does not fit. */
+  #isDeclining = false;
   readonly #parts: SnapshotRoomParts;
   /** The last snapshot, if it was declined or its load has failed. */
   #wanted: Offer | null = null;
@@ -58,6 +61,11 @@ export class SnapshotRoom {
     return this.isLacking && this.#parts.clock.now() < this.#retryAt;
   }
 
+  /** Whether to report that this node has no room for the snapshot that it needs. Any later leader learns it that way. */
+  get waitsForRoom(): boolean {
+    return this.isWaiting || this.#isDeclining;
+  }
+
   /** Returns null if the node accepts a peer's snapshot. */
   whyDeclined(from: NodeId, offer: Offer): string | null {
     const { clock, identity: { id } } = this.#parts;
@@ -65,23 +73,28 @@ export class SnapshotRoom {
     const isRetryDue = clock.now() >= this.#retryAt;
     const missingBytes = this.#missingBytes(offer, isRetryDue ? null : this.#failedLoad);
     this.#wanted = missingBytes > 0 || this.#oldState === "discarding" ? offer : null;
+    this.#isDeclining &&= this.#wanted !== null;
     if (this.#wanted === null) return null;
     if (isRetryDue) this.#delayRetry();
     if (this.#makeRoom(from, offer.index, missingBytes)) return `Node ${id} is making room for the snapshot.`;
     return `Node ${id} has no room for a snapshot of ${formatMib(offer.size)}. It needs ${this.#reportNeed(offer)}.`;
   }
 
+  /** The leader pauses its offers, so the alarm must not depend on them. */
   tick(): void {
-    const { applier, disk } = this.#parts;
+    const { applier, disk, engine: { node } } = this.#parts;
     this.#noteFailedLoad();
-    const needsSnapshot = !applier.isRestoring && (applier.awaitedIndex > 0 || this.#failedLoad !== null);
-    const wanted = needsSnapshot ? this.#wanted : null;
+    const isSuspended = applier.corruption !== null;
+    // Another leader may have sent the entries instead.
+    if (!isSuspended && node.commit >= (this.#wanted?.index ?? 0)) this.#wanted = null;
+    const wanted = applier.isRestoring ? null : this.#wanted;
     const missingBytes = wanted === null ? 0 : this.#missingBytes(wanted, this.#failedLoad);
-    this.isLacking = missingBytes > 0;
+    this.isLacking = isSuspended && missingBytes > 0;
+    this.#isDeclining = !isSuspended && missingBytes > 0;
     disk.waitsForSnapshotRoom = this.isWaiting;
-    if (wanted !== null && this.isLacking && !this.#makeRoom(null, wanted.index, missingBytes)) {
-      this.#reportNeed(wanted);
-    }
+    if (wanted === null || missingBytes === 0) return;
+    // A usable state is deleted only for a snapshot that is on offer.
+    if (!isSuspended || !this.#makeRoom(null, wanted.index, missingBytes)) this.#reportNeed(wanted);
   }
 
   /** Call when a snapshot has replaced the state. */

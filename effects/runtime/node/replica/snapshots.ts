@@ -5,6 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isAmple } from "../../../../core/disk/reserve.ts";
+import { FAILED_SNAPSHOT_DELAY_MS, MAX_STREAM_IDLE_MS, NO_ROOM_DELAY_MS } from "../../../../core/disk/retries.ts";
 import { fileFits, streamFillsDisk } from "../../../../core/disk/snapshots.ts";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { listsMember } from "../../../../core/install_snapshot.ts";
@@ -13,6 +14,7 @@ import type { Snapshot } from "../../../../core/snapshot.ts";
 import { wait } from "../../clock/clock.ts";
 import { isCorruption, isDiskFull } from "../../storage/health.ts";
 import {
+  type OpenStorage,
   type SnapshotFile,
   type SnapshotReceiver,
   type SnapshotWriter,
@@ -32,7 +34,10 @@ import { isUnlinked } from "../../disk/unlinked.ts";
 import type { LogFields } from "../../logging/logger.ts";
 import { reasonOf } from "../../problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
+import { DELETE_UNINSTALLED, type WithDeleteUninstalled } from "../../storage/uninstalled_snapshots.ts";
+import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
 import type { DiskWatch } from "./disk_space.ts";
+import type { SnapshotOffers } from "./snapshot_offers.ts";
 import { SnapshotRoom } from "./snapshot_room.ts";
 
 interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
@@ -40,6 +45,7 @@ interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly disk: DiskWatch;
   readonly network: PeerNetwork;
+  readonly offers: SnapshotOffers;
   /** Called if the log was compacted past a member's snapshot while it was made. */
   readonly onOutrun: () => void;
 }
@@ -47,20 +53,11 @@ interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The key of an internal option of `backup`, for a caller that uses `prefetch` and so can do without a file. */
 export const MAY_STREAM: unique symbol = Symbol("raftfold.mayStream");
 
-/** The delay before retrying after the state machine failed to produce a snapshot. */
-const RETRY_DELAY_MS = 60_000;
-
-/** The delay before retrying a snapshot for which this node or the receiver may have had no room. */
-const NO_ROOM_DELAY_MS = 5_000;
-
 /** Only a durable state machine's log is compacted without a snapshot. */
 const LOG_GROWS = "its log grows without limit";
 
 /** The free space is checked whenever a snapshot file has grown by this much. */
 const SPACE_CHECK_BYTES = 1 << 16;
-
-/** A stream keeps the state machine from discarding old data, so it is closed when nobody has read it for this long. */
-const MAX_STREAM_IDLE_MS = 60_000;
 
 interface OpenStream {
   readonly progress: number;
@@ -89,6 +86,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #spare: StreamedSnapshot | null = null;
   /** Whether a stream for a follower is being measured. */
   #isPreparing = false;
+  /** The earliest time for another stream after one could not be opened. */
   #streamAt = 0;
   #isKeeping = false;
   readonly room: SnapshotRoom;
@@ -118,8 +116,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Handles `SnapshotWanted`: `peer` needs a snapshot, and none that lists it is available. */
   wanted(peer: NodeId): void {
-    const { applier, clock, disk, engine: { node } } = this.#parts;
-    if (disk.declinesSnapshots(peer)) return; // The snapshot would only take this node's space.
+    const { applier, clock, engine: { node }, offers } = this.#parts;
+    if (offers.isPaused(peer)) return;
     const spare = this.#spare?.snapshot;
     if (spare !== undefined && spare.index >= node.log.snapshot.index && listsMember(spare, peer)) {
       return this.#announce(spare);
@@ -233,6 +231,23 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     });
   }
 
+  /** Whether the file of the snapshot at `at` is stored. */
+  has(at: EntryId): boolean {
+    return this.#storedBytes(at) > 0;
+  }
+
+  /** Call once the reducer has installed or ignored a leader's snapshot. An ignored one would take the room of the next. */
+  deleteUnlessInstalled(at: EntryId): void {
+    const { engine, signal } = this.#parts;
+    if (signal.aborted || engine.node.log.snapshot.index === at.index) return;
+    const storage: OpenStorage & WithDeleteUninstalled = this.#parts.storage;
+    try {
+      storage[DELETE_UNINSTALLED]?.(at);
+    } catch (error) {
+      engine.stop(stopReason(error, "Failed"));
+    }
+  }
+
   send(message: InstallSnapshot): void {
     this.#send(message).catch((error) => this.failed(error));
   }
@@ -244,13 +259,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   async #send(message: InstallSnapshot): Promise<void> {
-    const { clock, engine, events, logger, network, signal, storage } = this.#parts;
+    const { clock, engine, events, logger, network, offers, signal, storage } = this.#parts;
     const { to: peer, snapshot } = message;
     if (this.#sending.has(peer)) return;
-    // Each failed transfer makes this node verify the whole file.
-    if (this.#parts.disk.declinesSnapshots(peer)) {
-      return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
-    }
+    if (offers.isPaused(peer)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     const open = network.transport;
     const stream = this.#spare?.snapshot.index === snapshot.index ? this.#spare : null;
     const file: Option<SnapshotFile> = stream === null ? storage.openSnapshot(snapshot) : O.some(stream);
@@ -261,15 +273,14 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (open === null || O.isNone(file)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     this.#sending.set(peer, snapshot);
     this.holds.begin(peer, snapshot.index);
-    this.#parts.disk.snapshotOffered(message);
+    offers.began(message);
     const began = clock.now();
     const arrived = await open.sendSnapshot(message, file.value, signal);
     const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
     file.value.close();
-    this.#parts.disk.snapshotSent(peer, arrived);
-    // The receiver verifies the file, so a failed transfer may mean that it is corrupt.
-    if (!arrived && stream === null) await this.scrub();
-    if (!arrived && stream !== null) this.#streamAt = clock.now() + NO_ROOM_DELAY_MS;
+    offers.ended(message, { isStream: stream !== null, size: bytes }, arrived);
+    // The receiver verifies the file, so a transfer that fails after its acceptance may mean that it is corrupt.
+    if (!arrived && stream === null && !UNACCEPTED_OFFERS.has(message)) await this.scrub();
     this.#sending.delete(peer);
     if (!arrived) this.holds.end(peer);
     if (signal.aborted) return;
@@ -428,7 +439,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
         this.failed(error);
       } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
         logger.log("error", "A snapshot could not be made: the log is not compacted", fields);
-        this.#retryAt = clock.now() + RETRY_DELAY_MS;
+        this.#retryAt = clock.now() + FAILED_SNAPSHOT_DELAY_MS;
       }
       return O.none;
     }

@@ -38,6 +38,8 @@ export class StoredSnapshots {
   readonly active = new Set<ActiveSnapshot>();
   readonly #tracked = new Set<Promise<unknown>>();
   readonly #all = new Map<string, CompleteSnapshot>();
+  /** The received snapshots that the log has not installed. */
+  readonly #uninstalled = new WeakSet<CompleteSnapshot>();
   #made = 0;
 
   /** `newest` is the latest snapshot usable for recovery, or `ORIGIN`. */
@@ -56,7 +58,9 @@ export class StoredSnapshots {
 
   /** Marks the snapshot at `at` as installed. Returns false if it is not stored. */
   accept(at: EntryId): boolean {
-    if (!this.#all.has(key(at))) return false;
+    const found = this.#all.get(key(at));
+    if (found === undefined) return false;
+    this.#uninstalled.delete(found);
     this.#newest = { index: at.index, term: at.term };
     return true;
   }
@@ -86,7 +90,10 @@ export class StoredSnapshots {
       this.folder.sync();
     });
     if (type === "Replaced") return;
-    this.#all.set(key(file.snapshot), { ...file, name });
+    const stored = { ...file, name };
+    this.#all.set(key(file.snapshot), stored);
+    // A second copy of an installed snapshot takes the place of the first.
+    if (type === "Received" && (here === undefined || this.#uninstalled.has(here))) this.#uninstalled.add(stored);
     if (here !== undefined && here.name !== name) this.#remove(here.name);
     if (type === "Made" && index > this.#newest.index) this.#newest = { index, term };
   }
@@ -108,6 +115,14 @@ export class StoredSnapshots {
     this.#all.delete(key(at));
     if (key(this.#newest) === key(at)) this.#newest = ORIGIN;
     return O.some(new ShrinkingSnapshot(this, { ...found, name }));
+  }
+
+  /** See `DELETE_UNINSTALLED`. */
+  deleteUninstalled(at: EntryId): void {
+    const found = this.#all.get(key(at));
+    if (found === undefined || !this.#uninstalled.has(found)) return;
+    this.#remove(found.name);
+    this.#all.delete(key(at));
   }
 
   /** Deletes snapshots older than the latest usable one, except `kept`. Newer ones may be about to be installed. */

@@ -23,7 +23,7 @@ async function proposesSwap(overtaking: Partial<ConfigurationIds>): Promise<bool
   const membership = new Membership({
     clock,
     cluster: { heardAt: () => clock.now() },
-    disk: { isStranded: () => false },
+    offers: { isStranded: () => false },
     engine: { node },
     queue: { add },
     requests: { rejected: (reason: string) => ({ type: "Rejected", reason }) },

@@ -235,6 +235,50 @@ for (const phase of ["receives", "resumes", "loads"]) {
   });
 }
 
+Deno.test("a change does not wait for the snapshot of a follower that has room for it", async () => {
+  await using outage = new Outage(0.2, 1, false);
+  const { cluster } = outage;
+  cluster.network.setFilter((_from, _to, { type }) => type !== "SnapshotChunk"); // No offer arrives.
+  await outage.begin();
+  await cluster.clock.advance(1_500);
+  const changing = cluster.node(1).changeMembers({ remove: [2] }, { timeoutMs: 30_000 });
+  await cluster.clock.advance(300);
+  assertEquals(cluster.node(1).status().members.map(({ id }) => id), [1, 3]);
+  cluster.network.setFilter(() => true);
+  right(await cluster.waitFor(changing));
+});
+
+Deno.test("a leader's pause between offers ends as soon as the follower has room", async () => {
+  await using outage = new Outage(0.56, 1, false);
+  const { cluster } = outage;
+  await outage.begin();
+  const failures = (): number => cluster.node(1).status().counters.snapshotsFailed;
+  await cluster.clock.runUntil(() => failures() === 7, 30_000);
+  await cluster.clock.advance(2_000);
+  // The alarm outlasts the offer.
+  const alerts = cluster.node(3).journal.observations().filter((one) => one.type === "Alert" && one.to === null);
+  assertMatch(JSON.stringify(alerts), /no room for the snapshot that it needs/);
+  outage.grantRequest();
+  assertEquals([await outage.catchesUp(1_500), failures()], [true, 7]);
+});
+
+Deno.test("a follower whose repair does not fit asks for room, and rarely for another snapshot", async () => {
+  await using outage = new Outage(0.56, 1, true);
+  const { cluster } = outage;
+  await outage.begin([]);
+  assert(await outage.catchesUp(), outage.log);
+  let offers = 0;
+  cluster.network.setFilter((_from, _to, { type }) => {
+    if (type === "SnapshotChunk") offers++;
+    return true;
+  });
+  await cluster.waitFor(cluster.node(3).repairFrom!(1));
+  for (let i = 0; i < 10; i++) await outage.write().then(() => cluster.clock.advance(1_000));
+  assertEquals(offers, 1);
+  outage.grantRequest();
+  assert(await outage.catchesUp(), outage.log);
+});
+
 // Over TCP, each offer of a snapshot opens a connection, so the leader rarely has a report from the latest one.
 Deno.test("a new connection does not make a follower without room count for the quorum of a change", async () => {
   await using outage = new Outage(0.56, 1, false);

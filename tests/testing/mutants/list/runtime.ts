@@ -20,6 +20,11 @@ const SMALL_DISKS = {
   filter: "on small disks",
 } as const;
 
+function tightVolumes(seed: number): Pick<Mutant, "detector" | "expected"> {
+  const file = "tests/runtime/node/replica/tight_volumes_landing_test.ts";
+  return { detector: { by: "tests", file, filter: `(seed ${seed})` }, expected: ["snapshots on tight volumes"] };
+}
+
 export const RUNTIME: readonly Mutant[] = [
   {
     name: "joins-another-history",
@@ -233,6 +238,42 @@ export const RUNTIME: readonly Mutant[] = [
     description: "The log is kept for a member that has declined its snapshot and may never return.",
     detector: SMALL_DISKS,
     expected: ["a failed transfer does not keep"],
+  },
+  {
+    name: "start-deletes-the-only-snapshot",
+    area: "shell",
+    file: "core/disk/snapshots.ts",
+    find: "return isFromPeer && (",
+    replace: "return (",
+    description: "A node that starts on a tight volume deletes its only snapshot while it loads it, as in 0.12.0.",
+    ...tightVolumes(20),
+  },
+  {
+    name: "tight-voter-counts-before-it-accepts",
+    area: "shell",
+    file: "core/disk/offers.ts",
+    find: "return isReportDue || lacksRoom(member, stateBytes);",
+    replace: "return false;",
+    description: "A change makes the quorum need a voter that has no room for its snapshot, and all writes stop.",
+    ...tightVolumes(37),
+  },
+  {
+    name: "declined-snapshot-is-offered-without-pause",
+    area: "shell",
+    file: "core/disk/offers.ts",
+    find: "now < failed.at + offerDelayMs(failed.earlierFailures, failed.size)",
+    replace: "false",
+    description: "A leader offers a declined snapshot again at every heartbeat, as in 0.12.0.",
+    ...tightVolumes(37),
+  },
+  {
+    name: "ignored-snapshot-is-kept",
+    area: "shell",
+    file: "effects/runtime/node/inbound.ts",
+    find: "    snapshots.deleteUnlessInstalled(message.snapshot);\n",
+    replace: "",
+    description: "A former leader's snapshot takes the room of the next until the follower restarts, as in 0.12.0.",
+    ...tightVolumes(67),
   },
   {
     name: "full-leader-keeps-leading",

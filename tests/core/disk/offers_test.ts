@@ -1,0 +1,68 @@
+// What a leader concludes about a member that may have no room for its snapshot, and the delays between attempts.
+import { assertEquals } from "@std/assert";
+import {
+  type FailedOffer,
+  isStranded,
+  type MemberProgress,
+  pausesOffers,
+  type RoomReport,
+} from "../../../core/disk/offers.ts";
+import { offerDelayMs, retryDelayMs } from "../../../core/disk/retries.ts";
+import { volume } from "./volumes.ts";
+
+Deno.test("the wait for another attempt at a snapshot doubles from a minute to an hour", () => {
+  assertEquals([0, 1, 5, 6, 10_000].map((retries) => retryDelayMs(retries) / 60_000), [1, 2, 32, 60, 60]);
+});
+
+Deno.test("the pause between offers doubles, up to a second per megabyte, between five seconds and five minutes", () => {
+  assertEquals([0, 1, 4, 5].map((failures) => offerDelayMs(failures, 1)), [250, 500, 4_000, 5_000]);
+  assertEquals([5e6, 6e6, 299e6, 1e12].map((size) => offerDelayMs(10_000, size)), [5_000, 6_000, 299_000, 300_000]);
+});
+
+Deno.test("a member is stranded only if it needs a snapshot, and may have no room for it", () => {
+  const flags = { hasAccepted: false, isReportDue: false, waitsForRoom: false };
+  const stranded = { ...flags, applied: 9, match: 9, space: volume(5_000) };
+  const rows: readonly (readonly [changes: Partial<MemberProgress>, isStranded: boolean])[] = [
+    [{}, true],
+    [{ applied: 10 }, false],
+    [{ match: 10 }, false],
+    [{ hasAccepted: true }, false],
+    [{ space: volume(5_899) }, true],
+    [{ space: volume(5_900) }, false],
+    [{ space: undefined }, false],
+    [{ space: volume(9_000), isReportDue: true }, true],
+    [{ hasAccepted: true, isReportDue: true }, false],
+    [{ match: 10, isReportDue: true }, false],
+    [{ waitsForRoom: true, space: volume(9_000) }, true],
+    [{ waitsForRoom: true, match: 10, hasAccepted: true, space: undefined }, true],
+    [{ waitsForRoom: true, applied: 10 }, false],
+  ];
+  for (const [changes, expected] of rows) {
+    assertEquals(isStranded({ ...stranded, ...changes }, 10, 5_000), expected, JSON.stringify(changes));
+  }
+});
+
+Deno.test("offers pause only while the snapshot still cannot fit, or after a stream", () => {
+  const failed = { at: 100, earlierFailures: 1, size: 5_000, isStream: false, stateBytes: 10_000 };
+  const paused = { ...failed, space: volume(5_000), waitsForRoom: false, currentBytes: 10_000, now: 599 };
+  type Situation = FailedOffer & RoomReport & { readonly currentBytes: number; readonly now: number };
+  const rows: readonly (readonly [changes: Partial<Situation>, isPaused: boolean])[] = [
+    [{}, true],
+    [{ now: 600 }, false],
+    [{ space: volume(9_000) }, false],
+    [{ space: undefined }, false],
+    [{ space: volume(9_000), waitsForRoom: true }, true],
+    [{ currentBytes: 9_000 }, true],
+    [{ currentBytes: 8_999 }, false],
+    [{ isStream: true, space: undefined, now: 5_099 }, true],
+    [{ isStream: true, now: 5_100 }, false],
+  ];
+  for (const [changes, expected] of rows) {
+    const situation = { ...paused, ...changes };
+    assertEquals(
+      pausesOffers(situation, situation, situation.currentBytes, situation.now),
+      expected,
+      JSON.stringify(changes),
+    );
+  }
+});
