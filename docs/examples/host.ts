@@ -10,6 +10,8 @@
 // Start the nodes 1, 2 and 3 in separate terminals, and omit --new at later starts. Each line of a request's body is one
 // command. DELETE removes a member.
 //
+// A follower redirects each request to the leader. With --forward, it serves /kv itself.
+//
 // With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`. With --numbered,
 // it records numbered lines, which `replay` also reads after a logger or a rotation has handled them.
 import * as raft from "@raftfold/raftfold/core";
@@ -19,7 +21,7 @@ import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
 import { bypassProxy, portOf, sendToPeer } from "./host/peers.ts";
 import { handle } from "./host/server.ts";
 
-const USAGE = "Usage: [SNAPSHOT_EVERY=ENTRIES] host.ts ID [--new] [--record] [--numbered]";
+const USAGE = "Usage: [SNAPSHOT_EVERY=ENTRIES] host.ts ID [--new] [--forward] [--record] [--numbered]";
 const FIRST_VOTERS = [1, 2, 3];
 
 /** Returns a `step` that also logs its input. All runs of a node append to one file, where `replay` sees its restarts. */
@@ -35,13 +37,14 @@ async function main(): Promise<void> {
   const id = Number(Deno.args[0]);
   const snapshotEvery = Deno.env.get("SNAPSHOT_EVERY");
   if (!(id >= 1 && Number(snapshotEvery ?? 1) >= 1)) throw new Error(USAGE);
+  const forward = Deno.args.includes("--forward");
   bypassProxy();
 
   // Listening comes before opening the file, so that a new node whose port is taken can be started with --new again.
   const started = Promise.withResolvers<KeyValueHost>();
   Deno.serve(
     { hostname: "127.0.0.1", port: portOf(id) },
-    async (request) => handle(request, await started.promise),
+    async (request) => handle(request, await started.promise, { forward }),
   );
 
   const numbered = Deno.args.includes("--numbered");
@@ -51,6 +54,7 @@ async function main(): Promise<void> {
     storage: await openFile(`node-${id}.jsonl`, { isNew: Deno.args.includes("--new") }),
     send: sendToPeer,
     machine: keyValueMachine,
+    forward,
     // Without this option, the host also considers the sizes of the log and of the last snapshot.
     ...snapshotEvery === undefined ? {} : { snapshotEvery: Math.ceil(Number(snapshotEvery)) },
     step: numbered || Deno.args.includes("--record") ? await recordingStep(id, numbered) : raft.step,

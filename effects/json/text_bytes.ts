@@ -8,7 +8,7 @@ import { bytes as base64, type JsonCodec } from "./values.ts";
 import { isObject, previewJson, required, struct } from "./struct.ts";
 
 const ENCODER = new TextEncoder();
-/** It replaces invalid bytes by U+FFFD. A fatal decoder takes several times as long in Deno. */
+/** It replaces invalid bytes by U+FFFD. In Deno, a fatal decoder takes several times as long. */
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Control characters other than tab and line breaks. */

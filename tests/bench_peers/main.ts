@@ -18,13 +18,13 @@ Parts:
   idle      the CPU time of a cluster without requests
   failover  the time until a write commits after the start, a killed leader and a paused leader
 
-The row "raftfold" is startNode. The row "startHost" uses the files and WebSockets of the example.
+The row "raftfold" is startNode. The rows "startHost" use its file storage and the WebSockets of the example.
 
 Each system runs as three processes on loopback, and acknowledges a write only after a majority has called fsync. The
 data is stored in the temporary directory, so set TMPDIR if that is not on a real disk. tests/bench_peers/go has the
 other libraries' versions and settings, and docs/reference/speed.md explains the results.
 
-It needs Linux, Go 1.26 and an idle machine, and takes about 17 minutes with the defaults.
+It needs Linux, Go 1.26 and an idle machine, and takes about 22 minutes with the defaults.
 Exit codes: 0 success, 1 a node or a write failed, 2 invalid usage or a missing requirement.
 
 Examples:

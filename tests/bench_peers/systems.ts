@@ -35,12 +35,19 @@ export const START_HOST: System = {
   forwards: false,
 };
 
+const FORWARDING_HOST: System = {
+  name: "startHost, forward",
+  command: [...START_HOST.command, "--forward"],
+  forwards: true,
+};
+
 /** Builds the Go programs into `directory`. raftfold is the first system. */
 export async function buildSystems(directory: string): Promise<readonly System[]> {
   await go("build", "-buildvcs=false", "-o", directory, "./hashicorp", "./dragonboat");
   return [
     RAFTFOLD,
     START_HOST,
+    FORWARDING_HOST,
     { name: "hashicorp/raft", command: [`${directory}/hashicorp`], forwards: false },
     { name: "dragonboat", command: [`${directory}/dragonboat`], forwards: true },
   ];

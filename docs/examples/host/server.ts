@@ -19,8 +19,8 @@ const REPLIES: Partial<Record<HostFailure["type"], string>> = {
   Timeout: "OutcomeUnknown",
 };
 
-/** Handles any request to this node. */
-export async function handle(request: Request, host: KeyValueHost): Promise<Response> {
+/** Handles any request to this node. `forward` says whether the host has that option. */
+export async function handle(request: Request, host: KeyValueHost, { forward = false } = {}): Promise<Response> {
   const { hostname, pathname } = new URL(request.url);
   const [, route, name] = pathname.split("/").map((part) => unescape(part));
   // Web pages can reach loopback too, directly or through a name that they control.
@@ -29,7 +29,8 @@ export async function handle(request: Request, host: KeyValueHost): Promise<Resp
   if (route === "raft" && request.headers.has("upgrade")) return acceptPeer(request, host);
 
   const { id, leader } = host;
-  if (O.isSome(leader) && leader.value.id !== id) {
+  const needsLeader = !forward || route !== "kv";
+  if (needsLeader && O.isSome(leader) && leader.value.id !== id) {
     return Response.redirect(`http://127.0.0.1:${portOf(leader.value.id)}${pathname}`, 307);
   }
   switch (`${request.method} /${route}`) {

@@ -132,17 +132,49 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
    * reports it as uncaught. In both cases, the storage has been closed.
    */
   readonly stopped: Promise<void>;
-  /** Handles a peer's message, and never throws. Returns false if the message is invalid or for another node. */
+  /**
+   * Handles a peer's message, and never throws. Returns false if the message is invalid or for another node.
+   *
+   * ```ts ignore
+   * socket.onmessage = ({ data }) => host.receive(JSON.parse(data));
+   * ```
+   */
   receive(message: unknown): boolean;
-  /** Waits until this node knows a leader. */
+  /**
+   * Waits until this node knows a leader.
+   *
+   * ```ts ignore
+   * const leader = await host.waitForLeader({ timeoutMs: 30_000 });
+   * if (E.isRight(leader)) console.log(`node ${leader.right.id} leads`);
+   * ```
+   */
   waitForLeader(options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
-  /** Replicates a command, and returns the machine's reply. */
+  /**
+   * Replicates a command, and returns the machine's reply.
+   *
+   * ```ts ignore
+   * const reply = await host.propose({ add: 5 });
+   * const isSafeToRetry = E.isLeft(reply) && !reply.left.mayTakeEffect;
+   * ```
+   */
   propose(command: Command, options?: HostRequestOptions): Promise<Either<HostFailure, Reply>>;
-  /** Returns a state that includes every command that was acknowledged before the call. */
+  /**
+   * Returns a state that includes every command that was acknowledged before the call.
+   *
+   * ```ts ignore
+   * const state = await host.read({ signal: request.signal });
+   * if (E.isRight(state)) console.log(state.right.total);
+   * ```
+   */
   read(options?: HostRequestOptions): Promise<Either<HostFailure, State>>;
   /**
    * Makes all changes atomically, and returns the new members once it is safe to stop the removed nodes. `addVoters`
    * also promotes learners, and `addLearners` also demotes voters. Repeating a change is harmless.
+   *
+   * ```ts ignore
+   * await host.changeMembers({ addLearners: [4] });
+   * await host.changeMembers({ addVoters: [4], remove: [3] }); // once node 4 has caught up
+   * ```
    */
   changeMembers(
     changes: {
@@ -152,7 +184,14 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
     },
     options?: HostRequestOptions,
   ): Promise<Either<HostFailure, ConfigurationIds>>;
-  /** Makes the voter `to` the leader. Meanwhile, proposals fail, for at most one election timeout. */
+  /**
+   * Makes the voter `to` the leader. For at most one election timeout, proposals fail, or with `forward` wait.
+   *
+   * ```ts ignore
+   * if (host.node.role === "leader") await host.transferLeadership(2); // before a planned restart
+   * await host.close();
+   * ```
+   */
   transferLeadership(to: NodeId, options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
   /** Replaces the applied entries in this node's storage by a snapshot, and returns its index. */
   takeSnapshot(options?: HostRequestOptions): Promise<Either<HostFailure, number>>;

@@ -47,7 +47,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * assertEquals(await host.propose(5), E.right(5));
  * ```
  *
- * It rejects if an option is invalid, or if the node cannot be recovered from the storage.
+ * @throws If an option is invalid, or if the node cannot be recovered from the storage.
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
   options: HostOptions<State, Command, Reply> & ForwardOptions,

@@ -1,0 +1,77 @@
+// The guide's counter and the example's flag `--forward`, as real processes.
+import { assertEquals } from "@std/assert";
+import { fileURLToPath } from "node:url";
+import { tempDirectory } from "../support/directory.ts";
+import { freeAddresses } from "../support/ports.ts";
+import { spawnProcess } from "../support/process.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
+import { waitFor } from "../support/wait.ts";
+import { bundleSource, codeBlocksOf } from "./manual_programs.ts";
+
+const guideBlocks = () => codeBlocksOf("docs/guides/own-host.md", "Serve requests at any node");
+
+function kill(process: Deno.ChildProcess) {
+  process.kill("SIGKILL");
+  return process.status;
+}
+
+/** Three nodes of a program. `ask` repeats a request until the node listens, and returns the status and the text. */
+function threeNodes(cwd: string, program: readonly string[]) {
+  const addresses = freeAddresses(3);
+  const env = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));
+  const start = (id: number, ...flags: string[]) =>
+    spawnProcess(Deno.execPath(), ["run", "-qA", ...program, `${id}`, ...flags], { cwd, env, stderr: "null" });
+  const ask = (id: number, path: string, init?: RequestInit) =>
+    waitFor(`node ${id}`, async () => {
+      const response = await fetch(`http://${addresses[id - 1]}${path}`, { ...init, redirect: "manual" }).catch(() =>
+        null
+      );
+      return response !== null && `${response.status} ${(await response.text()).trim()}`;
+    });
+  const serve = (id: number, path: string) => waitFor("a leader", async () => !(await ask(id, path)).startsWith("503"));
+  return { ask, serve, start };
+}
+
+releaseTest("the guide's counter serves at every node, while any one of them is down", async () => {
+  const cwd = tempDirectory();
+  Deno.writeTextFileSync(`${cwd}/counter.js`, await bundleSource(guideBlocks()[0]));
+  const { ask, serve, start } = threeNodes(cwd, ["counter.js"]);
+  const processes = [1, 2, 3].map((id) => start(id, "--new"));
+  for (const id of [1, 2, 3]) {
+    await serve(id, "/");
+    await kill(processes[id - 1]);
+    await serve(id % 3 + 1, "/");
+    assertEquals(await ask(id % 3 + 1, "/", { method: "POST" }), `200 ${id}`);
+    assertEquals(await ask((id + 1) % 3 + 1, "/"), `200 ${id}`);
+    processes[id - 1] = start(id);
+  }
+  await Promise.all(processes.map(kill));
+});
+
+landingTest("the guide's machine applies a repeated id once, and repeats its reply", () => {
+  const apply = new Function(`return ${guideBlocks()[1]}`)();
+  const state = { count: 0, replies: {} };
+  assertEquals(["a", "__proto__", "a", "__proto__"].map((id) => apply(state, { id, add: 2 })[1]), [2, 4, 2, 4]);
+});
+
+releaseTest(
+  "with --forward, the example serves keys at every node, and still redirects membership changes",
+  async () => {
+    const path = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
+    const { ask, serve, start } = threeNodes(tempDirectory(), [
+      "--config",
+      path("deno.json"),
+      path("docs/examples/host.ts"),
+    ]);
+    const processes = [1, 2, 3].map((id) => start(id, "--new", "--forward"));
+    const changes = [];
+    for (const id of [1, 2, 3]) {
+      await serve(id, "/kv/last");
+      assertEquals(await ask(id, "/kv", { method: "POST", body: `last=${id}` }), "200 OK");
+      assertEquals(await ask(id % 3 + 1, "/kv/last"), `200 ${id}`);
+      changes.push(await ask(id, "/members/1", { method: "PUT" }));
+    }
+    assertEquals(changes.sort(), ["200 OK", "307 ", "307 "]);
+    await Promise.all(processes.map(kill));
+  },
+);
