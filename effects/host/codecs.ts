@@ -33,10 +33,15 @@ const CODECS: MessageCodecs = messageCodecs(TEXT_DIALECT);
  * ```
  */
 export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
+  return peerMessageIn(CODECS, id);
+}
+
+/** `peerMessageFor`, in a variant of the dialect. */
+export function peerMessageIn(codecs: MessageCodecs, id: NodeId): t.Type<PeerMessage, unknown> {
   return withFieldPaths(mapCodec<Message, PeerMessage>(
     `a peer message for node ${id}`,
-    CODECS.message,
-    (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkMessage(value, id)),
+    codecs.message,
+    (value): value is PeerMessage => codecs.message.is(value) && E.isRight(checkMessage(value, id)),
     (message) => checkMessage(message, id),
     (message) => message,
   ));
@@ -52,8 +57,7 @@ function checkMessage(message: Message, id: NodeId): E.Either<string, PeerMessag
   const isValidTerm = (term > 0 || isForwarded(message)) && isWhole(term + 1);
   if (!isValidTerm) return E.left(`the term of ${type} must be from 1 to 2^53 - 2, got ${term}`);
   // `step` would store such a log, and `foldPersists` would then refuse to restart the node.
-  const terms = [...positionsIn(message), message].map((one) => one.term);
-  const isOrdered = terms.every((one, i) => i === 0 || one >= terms[i - 1]);
+  const isOrdered = positionsIn(message).every((one, i, all) => one.term <= (all[i + 1] ?? message).term);
   return isOrdered ? E.right(message) : E.left(`the terms of the log in ${type} must not fall, or exceed ${term}`);
 }
 

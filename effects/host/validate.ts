@@ -2,7 +2,7 @@
 import type { NodeId } from "../../core/entry.ts";
 import { isObject } from "../json/struct.ts";
 import { formatValue } from "../runtime/options/format_value.ts";
-import { hasMethod } from "../runtime/options/types.ts";
+import { hasMethod } from "../runtime/options/guards.ts";
 
 /** The options that have a value. An unknown one is refused, because it is misspelled or could collide with a later one. */
 export function definedOptions<A extends object>(given: A, names: readonly string[]): A {

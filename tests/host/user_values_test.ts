@@ -118,6 +118,14 @@ Deno.test("startHost: overwriting what the codecs return and get changes no repl
   assertEquals([1, 2, 3].map((id) => cluster.host(id).state), ["abc", "abc", "abc"]);
 });
 
+Deno.test("startHost: commands of every length and width keep their bytes", async () => {
+  await using cluster = await HostCluster.ledBy1([1, 2, 3], { forward: true });
+  const commands = Array.from({ length: 120 }, (_, i) => ["a", "é", "€", "😀", "\ufffd"][i % 5].repeat(9 * i));
+  await cluster.until(Promise.all(commands.map((command) => cluster.host(2).propose(command))));
+  await cluster.clock.advance(10);
+  for (const id of [1, 2, 3]) assertEquals(cluster.host(id).state, commands.join(""));
+});
+
 Deno.test("startHost: a state that is its own bytes is copied from the initial one", async () => {
   const initial = Buffer.of(0);
   const stateCodec = { encode: (data: Buffer) => data, decode: E.right };

@@ -5,6 +5,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { isInstance } from "../../runtime/realm.ts";
+import { encodePooled } from "./pooled_text.ts";
 
 type CodecName = "commandCodec" | "stateCodec";
 
@@ -47,7 +48,6 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   return isExact ? data : null;
 }
 
-const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
 /** Refuses the values that JSON would change silently, because a restored replica would then differ from the others. */
@@ -56,7 +56,7 @@ function plainJson<A>(name: CodecName): Codec<A> {
     encode(value) {
       const text = JSON.stringify(value); // throws for a cycle
       const lost = findNonJson(value);
-      if (lost === null) return ENCODER.encode(text);
+      if (lost === null) return encodePooled(text);
       throw new TypeError(`JSON cannot hold ${lost}. Use plain data, or give the machine a ${name}.`);
     },
     decode: (data) => E.tryCatch(() => JSON.parse(DECODER.decode(data)), () => "it is not JSON."),

@@ -4,7 +4,7 @@ import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../..
 import { step } from "../../../core/step.ts";
 import { isObject } from "../../json/struct.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
-import { hasMethod, isFunction } from "../../runtime/options/types.ts";
+import { hasMethod, isFunction } from "../../runtime/options/guards.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
 import type { ForwardOptions, HostOptions } from "./api.ts";

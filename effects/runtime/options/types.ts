@@ -2,8 +2,9 @@
 import * as t from "io-ts";
 import { readsAsOff } from "../../../core/reads_as_off.ts";
 import type { Logger } from "../logging/logger.ts";
+import { type Guard, hasMethod, isFunction } from "./guards.ts";
 
-type Guard = (value: unknown) => boolean;
+export { hasMethod, isFunction };
 
 export function satisfying<A = unknown>(name: string, isValid: Guard): t.Type<A> {
   const is = (value: unknown): value is A => isValid(value);
@@ -15,12 +16,6 @@ export function nullable<A>(type: t.Type<A>): t.Type<A | undefined> {
   const validate: t.Validate<unknown, A | undefined> = (value, context) =>
     value === null ? t.success(undefined) : type.validate(value, context);
   return new t.Type<A | undefined>(type.name, type.is, validate, t.identity);
-}
-
-export const isFunction: Guard = (value) => typeof value === "function";
-
-export function hasMethod(name: string): Guard {
-  return (value) => isFunction(Object(value)[name]);
 }
 
 export const BOOLEAN: t.Type<boolean> = satisfying("true or false", t.boolean.is);

@@ -17,7 +17,7 @@ import {
   routeOf,
 } from "../../../../core/host/forwarding.ts";
 import { weightOf } from "../../../../core/host/snapshots.ts";
-import { toBase64 } from "../../../runtime/bytes.ts";
+import { randomName, systemRandom } from "../../../runtime/random/random.ts";
 import type { Driver, Result } from "../driver.ts";
 import { failure, type Outcome } from "../failures.ts";
 import type { Network } from "../network.ts";
@@ -66,7 +66,7 @@ export class ForwardingSender {
   readonly #requests: Requests;
   readonly #network: Network;
   /** Not from the host's `random`, whose seed would give a restarted node the same id. */
-  readonly #id: string = toBase64(crypto.getRandomValues(new Uint8Array(12)));
+  readonly #id: string = randomName(systemRandom, 12);
   readonly #terms = { offered: 0, ended: 0 };
   #lastNumber = 0;
   // A node's batches are in this order: the appended ones, the unanswered one, the returned ones, and the new ones. The

@@ -89,8 +89,8 @@ export const HOST_FORWARDING: readonly Mutant[] = [
     name: "forward-reuses-sender-id",
     description: "A restarted node has the same id as before.",
     file: "effects/host/shell/forwarding/sender.ts",
-    find: "crypto.getRandomValues(new Uint8Array(12))",
-    replace: "new Uint8Array(12)",
+    find: "randomName(systemRandom, 12)",
+    replace: '"constant"',
     ...caughtBy("forward, rule 5:", TESTS),
   },
   {
