@@ -42,17 +42,26 @@ export function formatLog(log: FoldedLog): readonly string[] {
   if (report.isIllustration) {
     return [...warnings, receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   }
-  return [
-    ...warnings,
-    `${name}: ${many(story.summary.steps, "step")} of ${receivers}`,
+  const objections = describeSample(story.objections, name);
+  const course = [
     ...isBrief(log)
       ? [countNotes(story), ...describeSample(story.latestElection, name)]
       : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
-    ...describeSample(story.objections, name),
     ...isRecorded ? [] : describeFold(story),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
-    ...verdict,
   ];
+  // What has gone wrong must be on the first screen.
+  const body = !hasFindings(log)
+    ? [...course, ...verdict]
+    : report.violations.length > 0
+    ? [...verdict, ...objections, ...course]
+    : [...objections, ...verdict, ...course];
+  return [...warnings, `${name}: ${many(story.summary.steps, "step")} of ${receivers}`, ...body];
+}
+
+/** Whether the log fails, at least with `--strict`. */
+export function hasFindings({ hostHints, report, story }: FoldedLog): boolean {
+  return report.verdict === "failed" || hostHints.length + story.objections.count > 0;
 }
 
 export function isBrief({ isRecorded, report, story: { events, ignored } }: FoldedLog): boolean {

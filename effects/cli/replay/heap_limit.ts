@@ -67,6 +67,6 @@ function tooLarge(mib: number): HeapFull {
   return new HeapFull(
     `The log does not fit into the JavaScript heap of ${mib} MiB. Pass a shorter one, such as its first lines, or ` +
       `raise the limit with DENO_V8_FLAGS=--max-old-space-size=${2 * mib}. ` +
-      '"Speed" in docs/reference/message-logs.md says what takes memory.',
+      '"Limits" in docs/reference/message-logs.md says what takes memory.',
   );
 }

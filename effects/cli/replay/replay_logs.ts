@@ -16,7 +16,7 @@ import { listInWords, nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { checkLogFiles } from "./check_log_files.ts";
-import { type FoldedLog, formatLog, isBrief, toJson } from "./describe_logs.ts";
+import { type FoldedLog, formatLog, hasFindings, isBrief, toJson } from "./describe_logs.ts";
 import { replayResultToJson } from "./describe_recordings.ts";
 import type { FoundInput } from "./options.ts";
 import { describeSummary, reasonRows, reasonsInOneRow } from "./replay_statistics.ts";
@@ -56,7 +56,8 @@ export function replayLogs(
           ? []
           : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
         const joining = describeJoining(logs.map(({ joining }) => joining));
-        for (const line of [...joining, ...logs.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
+        const failingFirst = logs.toSorted((a, b) => Number(hasFindings(b)) - Number(hasFindings(a)));
+        for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
       }
       return end.code;
     }),

@@ -21,6 +21,8 @@ landingTest("in a small heap, replay checks a long log, and explain says what to
   const explained = await run("explain");
   assertEquals(explained.code, 2, explained.stderr);
   assertMatch(explained.stderr, /does not fit into the JavaScript heap of 48 MiB.*--max-old-space-size=96/);
+  const [, section, page] = /"(.+)" in (docs\S+)/.exec(explained.stderr) ?? [];
+  assertMatch(await Deno.readTextFile(`${ROOT}/${page}`), new RegExp(`^## ${section}$`, "m"));
   const replayed = await run("replay");
   assertEquals(replayed.code, 0, replayed.stderr);
   // This is how a small container limits the heap. Little of it is then reserved for new objects.

@@ -1,9 +1,12 @@
 /** Every command accepts a message log, in any common encoding. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { ROOT, run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
+import { doubleVote, Processes } from "../../replay/message_log/processes.ts";
+import { saved } from "../../replay/message_log/recorded_runs.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -239,4 +242,12 @@ test("replay says why a message was ignored", async () => {
       "line 4: node 1 ignores RequestVoteResponse from 2, term 1, granted: it is already in term 2",
     );
   });
+});
+
+test("a failing replay shows its first violation on the first screen, also after a log that passes", async () => {
+  const faulty = doubleVote((cluster) => cluster.restart(3, "n3", { vote: O.none }));
+  const correct = new Processes("a").lead(3, "a").files;
+  const { code, out } = await run("replay", saved(new Map([...correct, ...faulty])));
+  assertEquals(code, 1);
+  assertMatch(out.split("\n").slice(0, 8).join("\n"), /violation of Raft/);
 });
