@@ -1,7 +1,8 @@
 /** Each hint appears for its pattern, and not for the similar log of a healthy run. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { HostCluster } from "../../host/host_cluster.ts";
 import { right } from "../../support/either.ts";
 import { etcdElection, etcdStart, hashicorpElection, hashicorpStart } from "../foreign/samples.ts";
 
@@ -273,5 +274,32 @@ describe("hints from default logs", () => {
     const lines = [...hashicorpStart("a"), ...hashicorpElection("a", "b", 2), ...failures];
     assertEquals(hintsIn(lines), ["unreachable-follower"]);
     assertEquals(hintsIn([...lines, '[INFO]  a.raft: pipelining replication: peer="{Voter id-c c}"']), []);
+  });
+});
+
+describe("a recorded log in which no message arrives", () => {
+  it("gets no-quorum, also if it has only one node", async () => {
+    for (const ids of [[1, 2, 3], [2]]) {
+      const { lines, step } = recordLog();
+      await using cluster = new HostCluster([1, 2, 3], () => ({ step, send: () => {} }));
+      for (const id of ids) await cluster.start(id);
+      await cluster.clock.advance(3_000);
+      assertEquals(hintsIn(lines), []);
+      await cluster.clock.advance(12_000);
+      assertEquals(hintsIn(lines), ["no-quorum"]);
+    }
+  });
+
+  it("gets no hint if the node is the last voter, however often it restarts", async () => {
+    const { lines, step } = recordLog();
+    await using cluster = await HostCluster.ledBy1([1, 2], { step });
+    right(await cluster.until(cluster.host(1).changeMembers({ remove: [2] })));
+    cluster.crash(2);
+    for (let i = 0; i < 8; i++) {
+      cluster.crash(1);
+      right(await cluster.until((await cluster.start(1)).waitForLeader()));
+      await cluster.clock.advance(10);
+    }
+    assertEquals(hintsIn(lines), []);
   });
 });

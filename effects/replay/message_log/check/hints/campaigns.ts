@@ -46,6 +46,10 @@ export function campaignOf(event: LogEvent): Campaign | null {
   if ("message" in happened && happened.message.type === "Campaign") {
     return { candidate: node, term: 0, sign: "timeout" };
   }
+  // In a recorded log, a node's vote for itself shows a campaign even if no request arrives anywhere.
+  if ("message" in happened && "granted" in happened.message && happened.message.from === node) {
+    return { candidate: node, term: 0, sign: `own ${happened.message.type}` };
+  }
   if ("remark" in happened && happened.remark.type === "refusedVote") {
     return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
   }

@@ -114,6 +114,8 @@ class Elections {
   /** The last line on which the latest leader got a response from a follower. */
   #leaderActiveLine = 0;
   #voters: readonly NodeId[] | null = null;
+  /** The voters in the latest state that the log gives each node. */
+  readonly #ownVoters = new Map<NodeId, readonly NodeId[]>();
   /** An upper bound on each node's last entry. A node that is absent has shown no log. */
   readonly #logs = new Map<NodeId, EntryId>();
   /** The highest term of the messages that have reached each node. */
@@ -135,6 +137,7 @@ class Elections {
       this.#isLeading = !isStart && role === undefined;
     }
     if (voters.length > 0) this.#voters = voters;
+    if ("state" in happened) this.#ownVoters.set(node, happened.state.configuration.voters);
     if (reign !== null) this.#takeLeader(reign, event);
     if (campaign !== null) this.#takeCampaign(campaign, line);
     if (vote?.isDelivered) this.#noteLateness(vote, event);
@@ -151,6 +154,10 @@ class Elections {
     const message = "message" in happened ? happened.message : null;
     if (message !== null && isFromPeer(message) && !message.type.includes("PreVote")) {
       this.#seenTerms.set(node, Math.max(message.term, this.#seenTerms.get(node) ?? 0));
+    }
+    // A sole voter wins without a peer. Only the acknowledgement of its own entry shows that.
+    if (message?.type === "AppendResponse" && !isFromPeer(message) && candidacy?.voters.size === 0) {
+      this.outage.candidacies.delete(node);
     }
     const isAnswer = message?.type === "AppendResponse" || message?.type === "HeartbeatResponse";
     if (isAnswer && message.term === this.#leaderTerm) this.#leaderActiveLine = line;
@@ -380,7 +387,9 @@ class Elections {
     const hasOwnVoters = isDefaultLog(group) ||
       [node, ...candidacy.voters.keys()].some((id) => !group.voters?.includes(id));
     if (hasYielded && FORMATS[group.format].hidesFoundLeaders && rounds < 3) return [];
-    const peers = (this.#voters ?? (hasOwnVoters ? null : group.voters) ?? [...candidacy.voters.keys()])
+    // If no request and no answer has arrived, only the node's state shows whom it asks.
+    const asked = candidacy.voters.size === 0 && !this.#seenTerms.has(node) ? this.#ownVoters.get(node) : undefined;
+    const peers = (this.#voters ?? asked ?? (hasOwnVoters ? null : group.voters) ?? [...candidacy.voters.keys()])
       .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
     const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
       answer === null || Math.max(sent, delivered, failed) >= 2;
