@@ -109,6 +109,7 @@ export function* replayFiles(
     ...{ native, events, names, describeLine, sections },
     hasLostNumbers: files.some(({ numbered }) => numbered?.losses.length) || (isNumbered && isIncomplete),
     isReordered: hasSeveral || merged !== null,
+    hasSkippedMatches: ignored.matches > 0,
     isInterleaved: files[0].isInterleaved,
     tests: selectTests(
       hasSeveral ? [...new Set(sections.flatMap(({ test }) => test ?? []))] : output.tests,

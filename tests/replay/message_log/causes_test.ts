@@ -6,6 +6,7 @@ import { checkMessage, initialEvidence } from "../../../effects/replay/message_l
 import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";
 import { describeFindings } from "../../../effects/replay/message_log/report/report.ts";
 import { right } from "../../support/either.ts";
+import { ask, asMessages, send } from "./rpc_lines.ts";
 
 const START = "# 0 ms: fuzz logs every delivery and every crash, in order";
 const REFUSED = { reject: true };
@@ -177,4 +178,34 @@ Deno.test("the findings of fuzz say that their indexes are one higher than the q
   };
   const lines = [beat(1), beat(2)];
   assertMatch(describeFindings(right(findingsIn(lines)), lines).at(-1)?.text ?? "", /its indexes are one higher/);
+});
+
+Deno.test("a follower that reports its own last index is named if a leader commits on that answer", () => {
+  const elections = [ask(1, 2, 1), send(1, 2, 1), ask(2, 3, 2)];
+  const [empty, commit] = [send(2, 1, 2), send(2, 3, 2, [0, 0], ["x"], 1)];
+  const answer = (matchIndex: number): string => empty.replace('"success":true', `$&,"matchIndex":${matchIndex}`);
+  const causesOf = (...lines: readonly string[]): readonly string[] =>
+    causeIds(withCauses(right(findingsIn(["raftfold: voters 1 2 3", ...elections, ...lines]))).violations[0].diagnosis);
+  assertEquals(causesOf(answer(1), commit), ["ack-of-own-length"]);
+  assertEquals(causesOf(answer(0), commit).includes("ack-of-own-length"), false);
+  // In a second form, the answer is skipped as debug output. The former leader may still have a longer log.
+  assertEquals(causesOf(...asMessages(empty, { matchIndex: 1 }), commit).at(-1), "ack-of-own-length");
+  assertEquals(causesOf(commit).includes("ack-of-own-length"), false);
+});
+
+Deno.test("a leader that restarts without its term is not told that it never got its own entry", () => {
+  const hintsOf = (...lines: readonly string[]): readonly string[] =>
+    right(findingsIn(["raftfold: voters 1 2 3", ...lines])).hints.flatMap(({ diagnosis, kind }) =>
+      diagnosis === undefined ? [] : `${kind}: ${causeIds(diagnosis)[0]}`
+    );
+  for (const term of [1, 2]) {
+    for (const sent of [[], ["a"]]) {
+      const reign = [ask(1, 2, term), send(1, 2, term, [0, 0], sent)];
+      assertEquals(hintsOf(...reign, ask(1, 3, 1, [1, term])), ["term-decreases: term-not-persisted"]);
+    }
+  }
+  // This candidate gives its current term as that of its last entry, and one of its requests is late.
+  const first = [ask(1, 2, 1), send(1, 2, 1, [0, 0], ["a"])];
+  const second = [ask(2, 3, 2, [1, 2]), send(2, 3, 2), ask(2, 1, 2, [1, 2])];
+  assertEquals(hintsOf(...first, ...second), ["wrong-last-entry: wrong-last-entry"]);
 });

@@ -114,6 +114,18 @@ export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit):
     note: ({ from, index }) => `node ${from} acknowledges up to index ${index}`,
   }] satisfies Miscount[]).filter(isEnough).map(toSuspect);
 
+  // A response counts only up to the end of its append, but the leader may have believed the index that it reports.
+  const matchOffset = matchOffsetOf(history) ?? -indexOffset;
+  const overstated = ([{
+    id: "ack-of-own-length",
+    responses: latestOfEach(
+      current.filter(({ isPositive, request }) =>
+        isPositive && (request?.reply?.match ?? -Infinity) - matchOffset >= commit
+      ),
+    ),
+    note: ({ from, index }) => `node ${from} reports a match beyond index ${index}, at which the append ends`,
+  }] satisfies Miscount[]).filter(isEnough).map(toSuspect);
+
   // These mistakes are rare, and the responses that they need are common. So the last response must be one of them.
   const holding = responses.filter(({ message }) =>
     !isRefusal(message) && message.term === term && message.index >= commit
@@ -142,18 +154,39 @@ export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit):
   // A stale acknowledgement would raise nextIndex too.
   const showsJump = stale.length === 0 && jumped.length >= missing &&
     jumped.some((ack) => nextAppend(ack) !== undefined) && !isPipelined(history);
-  const shown = [...stale, ...decisive, suspect("match-sorted-as-strings", isSorted), ...showsJump ? ownLog : []];
+  const shown = [
+    ...overstated,
+    ...stale,
+    ...decisive,
+    suspect("match-sorted-as-strings", isSorted),
+    ...showsJump ? ownLog : [],
+  ];
   // A quorum that is too small would have been complete at an earlier acknowledgement, and not waited for a short one.
   const sentAt = appends.find((one) => indexOfEnd(one) >= commit)?.sentBy ?? Infinity;
   const hasWaited = isPrompt && short.at(-1) === responses.at(-1) &&
     responses.slice(0, -1).some(({ at, message }) => at > sentAt && message.term === term && !isRefusal(message));
   const general = [...hasWaited ? ownLog : [], suspect("commit-quorum-too-small", !isQuorumRefuted), ...ownLog];
+  // A skipped response can have reported the index only if its sender's own log may be that long.
+  const longer = new Set(
+    [...sendersOf(history.all)].filter((id) =>
+      id !== node && !holders.has(id) && history.newestPossibleEntry(id, by).index >= commit
+    ),
+  );
   return [
     ...shown,
     // A leader that pipelines only at times makes the jump of nextIndex uncertain.
     ...showsJump ? general : unless(shown, ...general),
     ...unless([...shown, ...ownLog], suspect("match-index-without-ack", true)),
+    ...unless(shown, suspect("ack-of-own-length", history.knows.hasSkippedMatches === true && longer.size >= missing)),
   ];
+}
+
+/** The least by which a reported match index exceeds the end of its append, which is the field's convention. */
+function matchOffsetOf(history: History): number | null {
+  const offsets = history.all.flatMap(({ end, entries, reply }) =>
+    entries.length > 0 && reply?.isPositive && typeof reply.match === "number" ? reply.match - end.index : []
+  );
+  return offsets.length === 0 ? null : offsets.reduce((a, b) => Math.min(a, b));
 }
 
 /** Whether some leader advances nextIndex as it sends, before any response. */

@@ -20,8 +20,8 @@ export interface LoggedMessage<Message = PeerMessage> {
   readonly sentAt?: number | undefined;
   /** The time of the delivery in whose step it was sent, if that is known. */
   readonly triggerAt?: number | undefined;
-  /** For a request, the handler's answer as it is written. */
-  readonly reply?: { readonly term: number; readonly isPositive: boolean } | undefined;
+  /** For a request, the handler's answer as it is written. `match` is its match index, in the log's own numbering. */
+  readonly reply?: { readonly term: number; readonly isPositive: boolean; readonly match?: number | null } | undefined;
   /** Whether its sender has crashed since sending it. */
   readonly isFromEarlierLife?: boolean | undefined;
   /** For a response, the request that it is known to answer, or null if it answers none. */
@@ -92,6 +92,8 @@ export interface Knowledge {
   readonly hasAllCrashes: boolean;
   /** False if a handler logs each response, which may reach its caller much later. */
   readonly hasExactArrivals: boolean;
+  /** Whether the log has further responses with a match index, which were taken for debug output. */
+  readonly hasSkippedMatches?: boolean;
 }
 
 export type MessageOf<Type extends PeerMessage["type"]> = Extract<PeerMessage, { readonly type: Type }>;

@@ -27,6 +27,8 @@ export interface ParsedLog extends
   readonly isReordered: boolean;
   /** Whether a collector has put the messages of several processes into one file, in an order of its own. */
   readonly isInterleaved: boolean;
+  /** Whether responses with a match index were skipped as debug output, because the log has them in a second form. */
+  readonly hasSkippedMatches: boolean;
 }
 
 /**

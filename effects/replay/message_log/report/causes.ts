@@ -166,6 +166,7 @@ function historyOf(
     hasAllSends: hasAllDeliveries && isVerbatim && end === events.length,
     hasAllCrashes: driven !== undefined || log.native?.isRecorded === true,
     hasExactArrivals,
+    hasSkippedMatches: log.hasSkippedMatches,
   });
 }
 

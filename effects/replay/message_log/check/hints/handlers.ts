@@ -318,17 +318,34 @@ function checkPositions({ firstCampaign: first, group, leaders, supported }: Run
   }
 
   const firstTerm = first?.term ?? Infinity;
+  /** By node and term: the lowest index that an entry of its own can have, and the first line on which it leads. */
+  const reigns = new Map<string, { firstOwn: number; line: number }>();
   for (const event of group.events) {
     const { line } = event;
     const message = messageOf(event);
     if (message === null) continue;
     const { from, term } = message;
+    const reign = entryOf(reigns, `${from} ${term}`, () => ({ firstOwn: Infinity, line: 0 }));
+    if (isFromLeader(message)) reign.line ||= line;
+    const own = message.type === "Append" ? message.entries.find((one) => one.term === term)?.index : undefined;
+    const next = message.type === "RequestVote" ? message.last.index + 1 : undefined;
+    reign.firstOwn = Math.min(reign.firstOwn, own ?? next ?? Infinity);
     if (message.type === "RequestVote" && (group.gap === null || (message.last.term >= term && term > firstTerm))) {
       const { last } = message;
       const isKnown = isInitial(last) || received.has(from, last) || (!known.has(from) && last.term < term) ||
         last.term < firstTerm ||
         (last.term < term && (!leaders.has(last.term) || supported.get(from)?.has(last.term)) && last.index > 0);
-      if (!isKnown) report({ kind: "wrong-last-entry", node: from, term, last }, 1, line, [[line, "its request"]]);
+      // If the node has written that entry as a leader, the entry is right, and the term of the campaign is wrong.
+      const led = last.term >= term ? reigns.get(`${from} ${last.term}`) : undefined;
+      if (led !== undefined && led.line > 0 && last.index >= led.firstOwn) {
+        const terms = { known: last.term, term, mayHaveRestarted: group.mayRestart(from, led.line, line) };
+        report({ kind: "term-decreases", node: from, ...terms, isObeyed: false, isCampaign: true }, 1, line, [
+          [led.line, `it leads term ${last.term}`],
+          [line, `it campaigns in term ${term}`],
+        ]);
+      } else if (!isKnown) {
+        report({ kind: "wrong-last-entry", node: from, term, last }, 1, line, [[line, "its request"]]);
+      }
     }
     if (message.type !== "Append" || message.prev.term === 0) continue;
     const { prev } = message;

@@ -258,6 +258,8 @@ interface FactsByKind
     term: number;
     /** Whether it accepts a request of the lower term, and does not only answer in it. */
     isObeyed: boolean;
+    /** Whether it campaigns in `term`, although it has led the term `known`. The two may be equal. */
+    isCampaign?: boolean;
     mayHaveRestarted: boolean;
   };
   "term-not-adopted": { node: NodeId; term: number; leaderTerm: number };

@@ -525,10 +525,12 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
   // Handlers, the most likely root cause first.
   "term-decreases": {
     handler: { isRoot: true, explains: ["lower-term-adopted"] },
-    says: ({ isObeyed, known, node, term }) =>
-      `${node} ${isObeyed ? "accepts a request of" : "answers in"} term ${term} after it was in term ${known}`,
+    says: ({ isCampaign, isObeyed, known, node, term }) =>
+      isCampaign
+        ? `${node} campaigns in term ${term} after it has led term ${known}`
+        : `${node} ${isObeyed ? "accepts a request of" : "answers in"} term ${term} after it was in term ${known}`,
     causes: [
-      possible("term-not-persisted", (facts) => facts.isDriven && facts.mayHaveRestarted),
+      possible("term-not-persisted", (facts) => (facts.isDriven || facts.isCampaign) && facts.mayHaveRestarted),
       possible("old-request-accepted", ({ isObeyed }) => isObeyed),
       possible("lower-term-adopted"),
       possible("term-not-persisted", mayHaveRestarted),

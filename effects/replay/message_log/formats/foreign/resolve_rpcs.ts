@@ -41,8 +41,8 @@ export interface ResolvedRpcs {
   readonly hasInexactTerms: boolean;
   /** Why no part of the log shows every delivery in order. */
   readonly gap: GapKind | null;
-  /** The number of messages that turned out to be debug output, and of their lines. */
-  readonly ignored: { readonly messages: number; readonly lines: number };
+  /** The number of messages that turned out to be debug output, of their lines, and of the match indexes in them. */
+  readonly ignored: { readonly messages: number; readonly lines: number; readonly matches: number };
 }
 
 function rpcOf({ happened }: LogEvent): LoggedRpc | undefined {
@@ -71,7 +71,7 @@ export function resolveRpcs(
       base: inferIndexBase([], {}),
       hasInexactTerms: false,
       gap: null,
-      ignored: { messages: 0, lines: 0 },
+      ignored: { messages: 0, lines: 0, matches: 0 },
     };
   }
   const writtenKinds = kindsOf(written);
@@ -101,8 +101,16 @@ export function resolveRpcs(
     base,
     hasInexactTerms: translations.some(({ hasInexactTerms }) => hasInexactTerms),
     gap: gapOf(isAllUsed ? kinds : kindsOf(used), [...voters.filter((ids) => ids !== null)]),
-    ignored: { messages: isAllUsed ? 0 : countMessages(all) - countMessages(used), lines: all.length - used.length },
+    ignored: {
+      messages: isAllUsed ? 0 : countMessages(all) - countMessages(used),
+      lines: all.length - used.length,
+      matches: isAllUsed ? 0 : countMatches(all) - countMatches(used),
+    },
   };
+}
+
+function countMatches(rpcs: Rpcs): number {
+  return rpcs.filter(({ response }) => response?.index?.isMatch === true).length;
 }
 
 function countMessages(rpcs: Rpcs): number {
