@@ -61,6 +61,7 @@ import "../replay/message_log/translate_test.ts";
 import "../replay/numbered/examples_test.ts";
 import "../replay/numbered/printers_test.ts";
 import "../replay/numbered/saved_forms_test.ts";
+import "../replay/numbered/shared_output_test.ts";
 import "../replay/recording/checksum_test.ts";
 import "../replay/recording/commands_test.ts";
 import "../replay/recording/golden_test.ts";

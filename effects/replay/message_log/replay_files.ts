@@ -16,6 +16,7 @@ import type { Node } from "./formats/native/node.ts";
 import { citedLines, collectFindings, type Findings } from "./report/findings.ts";
 import type { Note } from "./events/notes.ts";
 import { type LogReport, reportOf } from "./report/report.ts";
+import { describeJointRestart, describeMarkedRuns } from "./report/test_notes.ts";
 import { describeWrittenOrder } from "./report/written_order.ts";
 import { describeLookalikes, describeLosses, describeReading } from "./report/reading_notes.ts";
 import type { Passes, SavedLog } from "./lines/saved_log.ts";
@@ -133,16 +134,20 @@ export function* replayFiles(
   const story = { groups: checked.groups, names, joining, losses, ...lines };
   const termNotes = countsTermsFromZero ? [TERMS_FROM_ZERO] : [];
   const uncheckedMessages = ignored.messages + (set.uncheckedMessages ?? 0);
+  const runs = merged?.runs ?? [];
+  const hasUnmarkedRuns = runs.length > new Set(runs.map(({ marked }) => marked)).size;
   const collected = collectFindings(log, checked, story, {
     messages: files.reduce((sum, { output, reader }) => sum + reader.messages - output.sends, -uncheckedMessages),
     skippedLines: files.reduce((sum, { reader }) => sum + reader.skippedLines, ignored.lines),
     numbering: [...termNotes, ...base.prev === 0 ? [] : [INDEXES_FROM_ZERO]],
     isApart: isIncomplete,
     remarks: [
+      ...describeJointRestart(checked.groups, isNumbered, describeLine),
       ...remarks,
+      ...describeMarkedRuns(runs, checked.groups),
       ...[
         ...termNotes,
-        ...(merged?.runs.length ?? 0) > 1 ? [log.hasLostNumbers ? MAY_BE_CREATED_AGAIN : CREATED_AGAIN] : [],
+        ...hasUnmarkedRuns ? [log.hasLostNumbers ? MAY_BE_CREATED_AGAIN : CREATED_AGAIN] : [],
         ...notes,
       ].map((text) => ({ text })),
       ...losses.map((text) => ({ text, isOmission: true, namesFile: true })),

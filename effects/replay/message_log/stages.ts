@@ -16,10 +16,12 @@ import { MAX_SAVED_LINE_CHARS, type Passes, type SavedLog } from "./lines/saved_
 import { describeUnreadable, type NumberedLogs, readNumbered } from "./parse/numbered/read_numbered.ts";
 import { hasOnlyClaims, isExcerpt, isNative, isRecorded, reviewStatements } from "./parse/parse_files.ts";
 import { type ParsedFile, parseForeign } from "./parse/parse_log.ts";
-import { EVENTS_PER_CALL, type JoinHooks, processLogsOf } from "./parse/process_log.ts";
+import { EVENTS_PER_CALL, type JoinHooks, type ProcessLogs, processLogsOf } from "./parse/process_log.ts";
 import { type HooksFor, type ReplayedLog, replayFiles } from "./replay_files.ts";
 import { describeMissingVoters } from "./report/missing_voters.ts";
 import type { LogReport } from "./report/report.ts";
+import { describeIgnoredTests } from "./report/test_notes.ts";
+import { markRuns } from "./runs/marked_runs.ts";
 import { withRecorders } from "./runs/mixed_runs.ts";
 import { allowsEmptyFiles, parseTogether, runsOf } from "./runs/node_files.ts";
 import { findLogs, type FoundLogs } from "./runs/rotation.ts";
@@ -75,7 +77,7 @@ function* checkLogs(
   const { empty, files: unnumbered, names } = yield* parseTogether(logs, maxPayloadBytes);
   const files = [...unnumbered, ...numbered?.parsed ?? []];
   if (files.length === 0 && numbered !== null) throw new BadInput(describeUnreadable(numbered));
-  const joined = joinRecorded(files, numbered, { step, onMerged: onProgress });
+  const { joined, notes } = joinRecorded(files, numbered, { step, onMerged: onProgress });
   const inJoined = new Set(joined.flatMap(({ files }) => files));
   const others = files.filter((file) =>
     joined.length === 0 || hasOnlyClaims(file) || (!isRecorded(file) && !inJoined.has(file))
@@ -101,7 +103,7 @@ function* checkLogs(
     }
     if (isFromZero) reviewStatements(parsed, names);
     const remarks = [
-      ...set === sets[0] ? withoutMessages : [],
+      ...set === sets[0] ? [...notes, ...withoutMessages] : [],
       ...describeMissingVoters(parsed, [...emptyFiles, ...unrelated, ...empty.map(({ log }) => log.name)]),
       ...parsed.flatMap(({ log }) => doubts.get(log.index) ?? []).map((text) => ({
         text,
@@ -125,19 +127,30 @@ function joinRecorded(
   files: readonly ParsedFile[],
   numbered: NumberedLogs | null,
   hooks: JoinHooks,
-): readonly FileSet[] {
-  const parts = files.flatMap((file) => {
-    if (file.numbered !== undefined) return [file.numbered];
+): { readonly joined: readonly FileSet[]; readonly notes: readonly Note[] } {
+  const unnumbered = combined(files.flatMap((file) => {
+    if (file.numbered !== undefined) return [];
     const { events, log, reader } = file;
     if (!(reader instanceof LogReader) || !(isRecorded(file) || isExcerpt(file)) || reader.messages === 0) return [];
     const { excerpts, logs } = processLogsOf(log.index, events, reader);
     return [{ excerpts, logs: numbered === null ? logs : withRecorders(logs, file, numbered) }];
-  });
+  }));
+  const marked = numbered &&
+    markRuns(combined(files.flatMap((file) => file.numbered ?? [])), unnumbered, numbered.spans, hooks);
+  const { excerpts, logs } = marked ?? unnumbered;
   const byLog = groupBy(files, ({ log }) => log.index);
-  return joinLogs(parts.flatMap(({ logs }) => logs), parts.flatMap(({ excerpts }) => excerpts), hooks).map((set) => ({
+  const joined = joinLogs(logs, excerpts, hooks).map((set) => ({
     ...set,
     files: set.files.flatMap((index) => byLog.get(index) ?? []),
   }));
+  return {
+    joined,
+    notes: numbered === null || marked === null ? [] : describeIgnoredTests(marked.ignored, numbered.files.describe),
+  };
+}
+
+function combined(parts: readonly ProcessLogs[]): ProcessLogs {
+  return { logs: parts.flatMap(({ logs }) => logs), excerpts: parts.flatMap(({ excerpts }) => excerpts) };
 }
 
 /** A process may be killed before it logs its first step. A file without even a header may have lost its lines. */

@@ -40,6 +40,8 @@ export const LOGGERS: Readonly<Record<string, (line: string, i: number) => strin
   "logfmt": (line, i) => `time="${timeAt(i)}" level=info msg=${JSON.stringify(line)} seq=${i}`,
   "a counter": (line, i) => `[#${i}] "raft" { ${line}`,
   "nested records": (msg) => JSON.stringify({ data: [`${JSON.stringify({ msg })}\n`] }),
+  "CSV": (line, i) => `${timeAt(i)},"${line.replaceAll('"', '""')}",web-${i % 3}`,
+  "XML": (line) => `<out>${line.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll('"', "&quot;")}</out>`,
 };
 
 const NAMES: typeof ROTATIONS = {
@@ -71,6 +73,8 @@ function save(logs: Logs, hasDates: boolean, random: Random): { folder: string; 
   const spread = logger || collector ? undefined : choose({
     "jq": (line: string): Lines => JSON.stringify(JSON.parse(line), null, 2).split("\n"),
     "wrapped": (line: string): Lines => wrapped([line], 80),
+    "split, with a prefix before each part": (line: string): Lines =>
+      wrapped([line], 70).map((part, i) => `0|kv  | ${timeAt(i).slice(0, 19)}: ${part}`),
     "merged into a record": (line: string): Lines => [JSON.stringify({ level: 30, ...JSON.parse(line), pid: 7 })],
   }, 2);
   const [rotate, toArray] = [choose(NAMES, 2), spread ? undefined : choose(ARRAYS, 8)];

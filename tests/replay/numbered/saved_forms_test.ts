@@ -3,6 +3,7 @@ import { assert } from "@std/assert";
 import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { checkAgainstUnnumbered, checkCommands, checkLoss, checkLosslessForm } from "./properties.ts";
+import { checkMisplacedLine, checkSuite, checkSuiteWithLoss } from "./suites.ts";
 
 function seeds(count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => i + 1);
@@ -34,4 +35,16 @@ landingTest("lost numbered lines make the check incomplete, and accuse no correc
 
 landingTest("every command reads numbered lines, writes no numbers, and turns no gap into a restart", async () => {
   await sweep(checkCommands, seeds(times(22, 2)), "incomplete", "shrunk");
+});
+
+landingTest("a suite whose tests share an output has exactly the findings of its tests", async () => {
+  await sweep(checkSuite, seeds(times(160, 7)), "passed", "failed");
+});
+
+landingTest("a test's line in the middle of a run changes no finding", async () => {
+  await sweep(checkMisplacedLine, seeds(times(160, 7)), "passed", "failed");
+});
+
+landingTest("lost lines accuse no correct suite, even if a test's line is among them", async () => {
+  await sweep(checkSuiteWithLoss, seeds(times(160, 4)), "incomplete");
 });

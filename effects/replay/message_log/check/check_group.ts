@@ -44,6 +44,7 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
     omissions,
     hasObjection,
     hasLostSteps,
+    jointRestartLine: check instanceof NativeCheck ? check.jointRestart.line : undefined,
     nodes,
   };
 }

@@ -43,6 +43,7 @@ function checkNativeSection(
   const result = checkGroup(events, {
     ...log,
     ...hooks,
+    native: log.native && section.isOneLog ? { ...log.native, isJoined: false } : log.native,
     gap: log.gap ?? section.gap ?? null,
     unfolded: section.unfolded,
     numbered: section.numbered,

@@ -101,6 +101,8 @@ export interface GroupResult {
   readonly hasObjection: boolean;
   /** Whether a run with numbered lines lacks steps, so that no hint may argue from a missing message. */
   readonly hasLostSteps: boolean;
+  /** In a recorded log, the first line from which all nodes restart together with other states than they had. */
+  readonly jointRestartLine?: number | undefined;
   /** The reducer's states after the last event. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }

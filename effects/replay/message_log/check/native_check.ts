@@ -14,6 +14,7 @@ import { HostCheck } from "../fold/host_contract/host_check.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 import { type GroupLeader, type GroupOptions, MAX_VIOLATIONS } from "./group_options.ts";
+import { JointRestart } from "./joint_restart.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
 import type { LoggedState } from "../fold/log_fold.ts";
@@ -22,6 +23,7 @@ import { LostSteps } from "../fold/host_contract/lost_steps.ts";
 type NativeOptions = GroupOptions & { readonly native: NonNullable<GroupOptions["native"]> };
 
 export class NativeCheck extends RuleCheck {
+  readonly jointRestart: JointRestart = new JointRestart();
   readonly #native: NativeOptions["native"];
   readonly #recordingEnds: SurveyedEvents["recordingEnds"];
   readonly #reducerCheck: ReducerCheck;
@@ -60,6 +62,7 @@ export class NativeCheck extends RuleCheck {
 
   protected checkEvent(event: LogEvent): void {
     const { happened, line } = event;
+    if (this.#native.isRecorded) this.jointRestart.take(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
     if ("message" in happened) this.#takeDelivery(happened.message, line);
     if ("message" in happened) this.#checkOwnVote(happened.message, line);

@@ -1,5 +1,6 @@
 // Combines the files that get one report into sections of events, with one numbering for all their lines.
 import { lastUpTo } from "../../common/binary_search.ts";
+import { pushTo } from "../../common/push_to.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import type { LogEvent } from "../events/log_event.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
@@ -40,21 +41,34 @@ export function combineFiles(files: readonly ParsedFile[], offsets: readonly num
   return { ...filled, placeOf };
 }
 
-/** The checks compare line numbers, and numbered lines may be saved in any order. */
+/**
+ * The checks compare line numbers, and numbered lines may be saved in any order. Without a header, no fold can show that
+ * a node keeps running across a test's line, so each test is a run.
+ */
 function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
   const all = LazyList.concat(files.map(({ events }) => events));
   const places = LazyList.concat(files.map(({ events, log }) => events.map(({ line }) => ({ file: log.index, line }))));
   const events = all.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
-  return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => places.get(Math.max(0, line - 1)) });
+  const tests = new Map<string | undefined, number[]>();
+  if (files.every(({ numbered }) => !numbered?.logs.length)) {
+    LazyList.concat(files.map(({ events, numbered }) => events.map(({ line }) => numbered?.testAt(line))))
+      .forEach((test, i) => pushTo(tests, test, i));
+  }
+  const runs = tests.size > 1 ? [...tests.values()].map((own) => events.select(own)) : [events];
+  return combineRuns({
+    runs: runs.map((events) => ({ events, missing: [] })),
+    placeOf: (line) => places.get(Math.max(0, line - 1)),
+  });
 }
 
 export function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
-  const sections = runs.map(({ events, missing, numbered, unfolded }): FilledSection => ({
+  const sections = runs.map(({ events, isOneLog, missing, numbered, unfolded }): FilledSection => ({
     test: null,
     isMixed: false,
     events,
     unfolded,
     numbered,
+    isOneLog,
     ...missing.length > 0 && { gap: { kind: "noLogOf", nodes: missing } },
   }));
   return { ...resolveRpcs([]), sections, placeOf };

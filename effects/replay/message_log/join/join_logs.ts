@@ -12,7 +12,14 @@ import { type Cluster, findClusters, isOneRun, livesInOrder } from "../runs/find
 import type { Hole, Holes } from "./holes.ts";
 import { MergedOrder } from "./merged_order.ts";
 import { type Life, Outline, outlinesOf } from "../runs/outline.ts";
-import { type Excerpt, isEmpty, type JoinHooks, type ProcessLog, truncatedAt } from "../parse/process_log.ts";
+import {
+  type Excerpt,
+  isEmpty,
+  type JoinHooks,
+  type MarkedRun,
+  type ProcessLog,
+  truncatedAt,
+} from "../parse/process_log.ts";
 import { orderOfProcesses } from "../runs/process_order.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
 import { isNumbered } from "../runs/numbered_runs.ts";
@@ -42,6 +49,9 @@ export interface MergedFiles {
     /** The deliveries in the run's excerpts. */
     readonly unfolded?: Events;
     readonly numbered?: NumberedRun | undefined;
+    readonly marked?: MarkedRun | undefined;
+    /** Whether it is a test that one recorder has logged whole, so that its order is the real one. */
+    readonly isOneLog?: boolean;
   }[];
   readonly placeOf: (line: number) => { readonly file: number; readonly line: number };
 }
@@ -56,6 +66,8 @@ interface Merge {
   readonly order: MergedOrder;
   readonly agreement: Agreement;
   readonly numbered: NumberedRun | undefined;
+  readonly marked: MarkedRun | undefined;
+  readonly isOneLog: boolean;
 }
 
 export function joinLogs(
@@ -69,14 +81,19 @@ export function joinLogs(
   const excerptsByFile = groupBy([...givenExcerpts, ...excerpts], ({ file }) => file);
   const holesByFile = groupBy(holes, ({ file }) => file);
   const isolated = isolatedAmong(groups, [...givenExcerpts, ...excerpts]);
+  const runsByTest = groupBy(runs, ({ cluster }) => cluster[0].log.run);
+  // A test may start from stored states.
+  const isWholeTest = ({ cluster: [{ log: { run } }] }: Run): boolean =>
+    run !== undefined && run.tests.length > 0 && runsByTest.get(run)?.length === 1;
   return groups.map((own) => {
     const outlines = own.flatMap(({ cluster }) => cluster);
     const starts = outlines.flatMap(({ log }) => [...log.starts.values()]);
     const nodes = new Set(starts.map(({ id }) => id));
     const newNodes = new Set(starts.filter(isEmpty).map(({ id }) => id));
     // What a node received before it began anew may be from another cluster.
-    const belongs = ({ events, isContinuation }: Excerpt): boolean =>
-      own.length === 1 && (isContinuation || !events.some(({ node }) => newNodes.has(node)));
+    const belongs = ({ events, isContinuation, run = outlines[0].log.run }: Excerpt): boolean =>
+      own.length === 1 && run === outlines[0].log.run &&
+      (isContinuation || !events.some(({ node }) => newNodes.has(node)));
     // A file without any header has only its nodes to show its run.
     const adopted = runs.length > 1
       ? []
@@ -89,7 +106,7 @@ export function joinLogs(
       merged: outlines.length === 1 && all.length === 0 && isWhole(outlines[0].log)
         ? null
         : numberLines(merges(), all.filter(belongs)),
-      isIncomplete: newNodes.size === 0 ||
+      isIncomplete: (newNodes.size === 0 && !own.every(isWholeTest)) ||
         starts.some(({ configuration }) => configuration.voters.some((id) => !nodes.has(id))),
       isIsolated: isolated.has(own),
       holes: files.flatMap((file) => holesByFile.get(file) ?? []),
@@ -162,9 +179,11 @@ function findRuns(
   logs: readonly ProcessLog[],
   hooks: JoinHooks,
 ): { readonly runs: readonly Run[]; readonly found: Holes } {
-  const clusters = logs.length === 1
-    ? [{ parts: [[new Outline(logs[0])]], mayBeSeveralRuns: false }]
-    : findClusters(outlinesOf(logs, hooks));
+  const clusters = [...groupBy(logs, ({ run }) => run).values()].flatMap((own) =>
+    own.length === 1
+      ? [{ parts: [[new Outline(own[0])]], mayBeSeveralRuns: false }]
+      : findClusters(outlinesOf(own, hooks))
+  );
   const evidence: Agreement[] = [];
   const runs = clusters.flatMap(({ mayBeSeveralRuns, parts }): readonly Run[] => {
     const merge = parts.length > 1 ? mergeCluster(parts.flat(), hooks) : null;
@@ -198,7 +217,15 @@ function mergeCluster(cluster: Cluster, hooks: JoinHooks): Merge {
   }
   const agreement = mergeByCause(logs, successions, order, hooks);
   const hasNumbers = logs.some(({ isResumed, recorder }) => isResumed || recorder !== undefined);
-  return { order, agreement, numbered: hasNumbers ? numberedRunOf(logs, successions, agreement) : undefined };
+  const numbered = hasNumbers ? numberedRunOf(logs, successions, agreement) : undefined;
+  const marked = logs[0].run;
+  return {
+    order,
+    agreement,
+    numbered,
+    marked,
+    isOneLog: marked !== undefined && logs.length === 1 && isWhole(logs[0]),
+  };
 }
 
 function numberedRunOf(
@@ -242,7 +269,9 @@ function numberLines(merges: readonly Merge[], excerpts: readonly Excerpt[]): Me
   let total = 0;
   const offsets = merges.map(({ order }) => (total += order.length) - order.length);
   return {
-    runs: merges.map(({ agreement, numbered, order }, i) => ({
+    runs: merges.map(({ agreement, isOneLog, marked, numbered, order }, i) => ({
+      marked,
+      isOneLog,
       numbered: numbered && { ...numbered, hasLostLines },
       events: order.events(offsets[i]).slice(0, folded[i]),
       missing: [...agreement.missing].sort((a, b) => a - b),

@@ -24,6 +24,8 @@ export interface FilledSection extends Omit<Section, "line"> {
   readonly unfolded?: Events | undefined;
   /** Set for a joined run with numbered lines. */
   readonly numbered?: NumberedRun | undefined;
+  /** Whether it needed no join, although the other runs in its files did. */
+  readonly isOneLog?: boolean | undefined;
 }
 
 /** Responses are paired with their requests across all files, before the files are merged. */

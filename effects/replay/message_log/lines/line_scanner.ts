@@ -1,11 +1,12 @@
-// Finds the numbered lines in a program's output: after any prefix, before any suffix, inside JSON strings, and spread
-// over several lines. The checksum decides whether a line was found whole, so nothing here knows any logger.
+// Finds the numbered lines in a program's output: after any prefix, before any suffix, inside JSON strings, CSV or XML,
+// and spread over several lines. The checksum decides whether a line was found whole, so nothing here knows any
+// logger.
 import * as O from "fp-ts/lib/Option.js";
 import { splitLines } from "../../../runtime/input/text_lines.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
 import { withoutColors } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";
-import { OpenObject } from "./wrapped_lines.ts";
+import { SplitLine } from "./split_line.ts";
 import {
   ANY_MARKER,
   claimedIdOf,
@@ -14,7 +15,7 @@ import {
   readExact,
   readReformatted,
 } from "../formats/native/marker.ts";
-import { readInspected, readWithEscapedQuotes } from "./requoted_lines.ts";
+import { quotingOf, readInspected, readWithEscapedQuotes, readXmlText, type Unquote } from "./requoted_lines.ts";
 
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */
 export interface ScanListener {
@@ -23,6 +24,8 @@ export interface ScanListener {
   damaged?(claimed: LineId, saved: SavedLine, cause: string, text: string): void;
   /** `text` begins with `raftfold: applied`. It has only those words if the rest is damaged. */
   applied?(text: string, saved: SavedLine): void;
+  /** `text` follows the words `raftfold: test`. The line also counts as unrelated. */
+  test?(text: string, saved: SavedLine): void;
   /** A line of `recordLog` without a number. */
   unnumbered?(saved: SavedLine): void;
   unrelated?(): void;
@@ -37,6 +40,9 @@ const KEYWORD = new RegExp(
     ANY_MARKER,
   ].map(({ source }) => source).join("|"),
 );
+
+/** A failure report may quote the call that prints this line. */
+const TEST_LINE = /(?<!\(["'`])raftfold: test\b(.{0,1000})/;
 
 /** An unescaped marker cannot be inside a JSON string, so it always begins another line. */
 const MARKER_FIELD = /\{?"raftfold"(?= ?(?:: ?(?:"|$)|$))/;
@@ -54,8 +60,7 @@ const MAX_INTERVENING_LINES = 1_000;
 /** A numbered line whose object is still open. */
 interface Fragment {
   readonly saved: SavedLine;
-  readonly object: OpenObject;
-  text: string;
+  readonly parts: SplitLine;
   /** If it is instead the rest of a record from the string that holds the line: the number of strings around that record. */
   readonly depth: number | null;
   /** The number of intact lines before it. */
@@ -65,6 +70,8 @@ interface Fragment {
 export class LineScanner {
   /** Whether some numbered line does not end on the line on which it begins. */
   hasBrokenLines = false;
+  /** The quoting of the file's format. Statements have no checksum, so a numbered line must confirm it for them. */
+  quoting: Unquote | null = null;
   readonly #listener: ScanListener;
   readonly #maxChars: number;
   /** By source. */
@@ -78,7 +85,9 @@ export class LineScanner {
   }
 
   take(saved: SavedLine): void {
-    this.#scan(saved.text, saved, 0);
+    const { text } = saved;
+    if (this.quoting === null || !text.includes("raftfold: ") || ANY_MARKER.test(text)) this.#scan(text, saved, 0);
+    else for (const line of this.quoting(text)) this.#scan(line, saved, 1);
   }
 
   /** Call after the last line. */
@@ -94,7 +103,11 @@ export class LineScanner {
       if (match.groups?.unnumbered === undefined && precedesCommand(rest.slice(0, match.index))) break;
       rest = this.#takeKeyword(rest, match, saved, depth);
     }
-    if (rest === text) this.#continueFragment(text, saved);
+    if (rest !== text) return;
+    const test = TEST_LINE.exec(text);
+    if (test === null || precedesCommand(text.slice(0, test.index))) return this.#continueFragment(text, saved);
+    this.#listener.test?.(test[1].trim(), saved);
+    this.#listener.unrelated?.();
   }
 
   /** Returns the text after the keyword's string, or null if the keyword concerns the whole rest of the line. */
@@ -106,6 +119,15 @@ export class LineScanner {
       for (const object of text.split(MARKER_FIELD).slice(1).map((part) => `{"raftfold"${part}`)) {
         if (!this.#close(object, saved)) this.#open(object, saved, null);
       }
+      return null;
+    }
+    const quoting = depth < MAX_NESTED_STRINGS ? quotingOf(text.slice(index)) : null;
+    if (quoting !== null) {
+      const known = this.#intactLines;
+      for (const line of quoting(text)) this.#scan(line, saved, depth + 1);
+      if (depth === 0 && this.#intactLines > known) this.quoting = quoting;
+      // A cell or an element may have ended an applied command early.
+      this.hasBrokenLines = true;
       return null;
     }
     const start = depth < MAX_NESTED_STRINGS ? startOfString(text, index) : -1;
@@ -123,7 +145,7 @@ export class LineScanner {
     const isUnclosed = start >= 0 && end === null;
     if (isUnclosed) this.#open(`{ ${text.slice(start)}`, saved, depth);
     else if (applied !== undefined) this.#listener.applied?.(start < 0 ? text.slice(index) : applied, saved);
-    else this.#addDamaged(text, saved, "is quoted in another way than as a JSON string");
+    else this.#addDamaged(text, saved, "is quoted in another way than in JSON, CSV or XML");
     return null;
   }
 
@@ -131,20 +153,18 @@ export class LineScanner {
     this.#abandon(saved.source);
     this.hasBrokenLines = true;
     this.#latestSource = saved.source;
-    this.#fragments.set(saved.source, {
-      saved,
-      text,
-      depth,
-      object: new OpenObject(text),
-      position: this.#intactLines,
-    });
+    // An applied command has no checksum that could confirm a prefix.
+    const isApplied = KEYWORD.exec(text)?.groups?.applied !== undefined;
+    const before = isApplied ? "" : saved.text.slice(0, Math.max(0, saved.text.indexOf("raftfold") - 2));
+    const parts = new SplitLine(text, before);
+    this.#fragments.set(saved.source, { saved, parts, depth, position: this.#intactLines });
   }
 
   /** Returns false if the object at the start of `text` does not end in it. */
   #close(text: string, saved: SavedLine): boolean {
     const end = valueEnd(text, 0);
     const found = end === null ? null : readReformatted(text.slice(0, end));
-    const line = found === null ? readInspected(text) : { found, suffix: text.slice(Number(end)) };
+    const line = found === null ? readInspected(text) ?? readXmlText(text) : { found, suffix: text.slice(Number(end)) };
     if (line !== null) this.#addIntact(line.found, saved, line.suffix);
     else if (end !== null) this.#addDamaged(text, saved, "has a wrong checksum");
     return line !== null || end !== null;
@@ -155,23 +175,37 @@ export class LineScanner {
     const source = saved.source ?? this.#latestSource;
     const fragment = this.#fragments.get(source);
     if (fragment === undefined) return /[^\s{[\]]/.test(text) ? this.#listener.unrelated?.() : undefined;
+    const { parts } = fragment;
     const isStale = this.#intactLines - fragment.position > MAX_INTERVENING_LINES;
-    if (isStale || fragment.text.length + text.length >= this.#maxChars) return this.#abandon(source);
-    fragment.text += text;
-    fragment.object.add(text);
-    if (!fragment.object.isClosed) return;
+    if (isStale || parts.chars + text.length >= this.#maxChars) return this.#abandon(source);
+    const closed = parts.add(text);
+    const isOnlyWay = parts.isClosed && closed.length === 1 && closed[0] === parts.whole.text;
+    const joined = isOnlyWay ? closed[0] : closed.find((one) => this.#isConfirmed(one, fragment));
+    if (joined === undefined) return parts.isClosed ? this.#abandon(source) : undefined;
     this.#fragments.delete(source);
-    if (fragment.depth === null) this.#close(fragment.text, fragment.saved);
-    else this.#scan(fragment.text, fragment.saved, fragment.depth + 1);
+    this.#takeJoined(joined, fragment);
+  }
+
+  #takeJoined(text: string, { depth, saved }: Fragment): void {
+    if (depth === null) this.#close(text, saved);
+    else this.#scan(text, saved, depth + 1);
+  }
+
+  #isConfirmed(text: string, fragment: Fragment): boolean {
+    const trial = new LineScanner({}, this.#maxChars);
+    trial.#takeJoined(text, fragment);
+    return trial.#intactLines > 0;
   }
 
   #abandon(source: string | null): void {
     const fragment = this.#fragments.get(source);
     this.#fragments.delete(source);
     if (fragment === undefined) return;
-    const applied = KEYWORD.exec(fragment.text)?.groups?.applied;
+    const { isClosed, text } = fragment.parts.whole;
+    if (isClosed) return this.#takeJoined(text, fragment);
+    const applied = KEYWORD.exec(text)?.groups?.applied;
     if (applied !== undefined) this.#listener.applied?.(applied, fragment.saved);
-    else this.#addDamaged(fragment.text, fragment.saved, "is truncated");
+    else this.#addDamaged(text, fragment.saved, "is truncated");
   }
 
   #addIntact(found: NumberedLine, saved: SavedLine, suffix: string): void {

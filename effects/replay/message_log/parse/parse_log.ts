@@ -37,8 +37,13 @@ export interface ParsedFile {
   readonly isInterleaved: boolean;
   /** Whether a single program may instead have printed the prefixes that seem to name those processes. */
   readonly mayBeOneProcess?: boolean;
-  /** If its lines are numbered: its processes, and the sentences that say what is missing. */
-  readonly numbered?: ProcessLogs & { readonly losses: readonly string[] };
+  /** Set if its lines are numbered. */
+  readonly numbered?: ProcessLogs & {
+    /** The sentences that say what is missing. */
+    readonly losses: readonly string[];
+    /** The same string for the lines that `raftfold: test NAME` assigns to one test. */
+    readonly testAt: (line: number) => string;
+  };
 }
 
 /** What the readers of several files share. */

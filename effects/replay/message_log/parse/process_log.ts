@@ -27,6 +27,14 @@ export interface ProcessLog {
   readonly isResumed: boolean;
   /** Set if its file has numbered lines. The parts of a process that has lost lines share one. */
   readonly recorder?: Recorder;
+  /** Set if the files have the line `raftfold: test NAME` among numbered lines. */
+  readonly run?: MarkedRun | undefined;
+}
+
+/** The same object for all logs that no line `raftfold: test NAME` separates. They may still be several runs. */
+export interface MarkedRun {
+  /** The names in its lines. */
+  readonly tests: readonly string[];
 }
 
 export interface Recorder {
@@ -65,6 +73,7 @@ export interface Excerpt {
   readonly events: Events;
   /** Whether they continue a process that has a log. Otherwise they may come from an earlier cluster. */
   readonly isContinuation: boolean;
+  readonly run?: MarkedRun | undefined;
 }
 
 export interface ProcessLogs {
@@ -131,7 +140,7 @@ export function truncatedAt(log: ProcessLog, position: number): ProcessLogs {
   const seams = log.seams.filter((seam) => seam.position < position);
   return {
     logs: starts.size === 0 ? [] : [{ ...log, starts, events, seams }],
-    excerpts: [{ file: log.file, events: log.events.slice(position), isContinuation: true }],
+    excerpts: [{ file: log.file, events: log.events.slice(position), isContinuation: true, run: log.run }],
   };
 }
 

@@ -53,7 +53,7 @@ export class AppliedLines {
 }
 
 /** Removes an ending that differs from `suffix` only in its words and numbers. Returns null if there is none. */
-function withoutSuffix(text: string, suffix: string): string | null {
+export function withoutSuffix(text: string, suffix: string): string | null {
   if (suffix.trim() === "") return text;
   const tokensOf = (some: string): string[] => some.match(/[\w.]+|\s+|[^]/g) ?? [];
   const shapeOf = (tokens: readonly string[]): string => tokens.join("").replace(/[\w.]+/g, "w").replace(/\s+/g, " ");

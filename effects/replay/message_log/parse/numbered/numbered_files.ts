@@ -94,6 +94,13 @@ export class NumberedFiles {
     return a === b ? line < other : this.#filesAfter(a).has(b) && !this.#filesAfter(b).has(a);
   }
 
+  /** The file that was rotated directly before `file`, if the numbers show one. */
+  fileBefore(file: NumberedFile): NumberedFile | null {
+    const isBefore = (a: NumberedFile, b: NumberedFile): boolean => this.precedes(a.offset + 1, b.offset + 1);
+    const earlier = this.all.filter((one) => this.#next.get(one)?.has(file) && isBefore(one, file));
+    return earlier.find((one) => !earlier.some((other) => isBefore(one, other))) ?? null;
+  }
+
   #filesAfter(file: NumberedFile): ReadonlySet<NumberedFile> {
     return entryOf(this.#later, file, () => {
       const later = new Set(this.#next.get(file));

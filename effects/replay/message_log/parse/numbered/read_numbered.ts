@@ -19,12 +19,14 @@ import { NumberedLog } from "./numbered_log.ts";
 import { logsOfStretches } from "./process_logs.ts";
 import type { OrderedLines, RecorderLines } from "./recorder_lines.ts";
 import { type Damage, type FileScan, type ScanContext, scanFiles } from "./scan_files.ts";
+import { TestSpans } from "./test_spans.ts";
 import type { Note } from "../../events/notes.ts";
 import { type Events, type LogEvent, MIN_UNIX_MS } from "../../events/log_event.ts";
 
 export interface NumberedLogs {
   readonly parsed: readonly ParsedFile[];
   readonly files: NumberedFiles;
+  readonly spans: TestSpans;
   /** About the files in which no step can be read. */
   readonly notes: readonly Note[];
   /** By the position of each file with a marker: the lines that are left for the other readers, or null if none are. */
@@ -41,11 +43,13 @@ export function* readNumbered(names: readonly string[], context: ScanContext): P
     recorder.addStatement(number, { node: 0, at: null, line, happened: { applied } });
   }
   const ordered = new Map([...recorders].map(([id, lines]) => [id, inOrder(lines, files)]));
+  const gapLines = [...ordered.values()].flatMap(({ gaps }) => gaps.map(({ line }) => line));
+  const spans = new TestSpans(files, scans.flatMap(({ tests }) => tests), gapLines);
   const parsed = bySharedRecorders(scans).map((own) => {
     const parts = own.map(({ file, lastLines, lines }) => ({ ...file, lastLines, lines }));
     // The lines without numbers in the same file are another log, which has the file's position as its index.
     const log = new NumberedLog(parts, names.length + parts[0].file, files, context.maxLineChars);
-    return parsedFileOf(log, own, ordered, files, context);
+    return parsedFileOf(log, own, ordered, files, spans, context);
   });
   const notes = parsed.filter(({ reader }) => reader.messages === 0).map(({ log, numbered }): Note => {
     const losses = numbered?.losses ?? [];
@@ -58,6 +62,7 @@ export function* readNumbered(names: readonly string[], context: ScanContext): P
   return {
     parsed: parsed.filter(({ reader }) => reader.messages > 0),
     files,
+    spans,
     notes,
     rests: new Map(scans.map(({ changes, file }) => [file.file, linesBetween(changes)])),
   };
@@ -122,6 +127,7 @@ function parsedFileOf(
   scans: readonly FileScan[],
   ordered: Ordered,
   files: NumberedFiles,
+  spans: TestSpans,
   { names }: ScanContext,
 ): ParsedFile {
   const all = [...new Set(scans.flatMap(({ recorders }) => [...recorders]))].flatMap(({ id, packer }) => {
@@ -176,7 +182,7 @@ function parsedFileOf(
       LazyList.of(logs.at(0)?.implied ?? []),
       ...[...logs, ...excerpts].map(({ events }) => events),
     ]),
-    numbered: { logs, excerpts, losses },
+    numbered: { logs, excerpts, losses, testAt: (line) => spans.at(line).testKey },
   };
 }
 

@@ -7,13 +7,14 @@ import { EventPacker } from "../../events/packed_events.ts";
 import { type ParseContext, refusal } from "../parse_log.ts";
 import type { SavedLine } from "../../lines/saved_line.ts";
 import { type LogPart, type Passes, SavedLog } from "../../lines/saved_log.ts";
-import { type AppliedLine, AppliedLines, type Neighbor } from "./applied_lines.ts";
+import { type AppliedLine, AppliedLines, type Neighbor, withoutSuffix } from "./applied_lines.ts";
 import { FileEnds, linesAcrossFiles } from "./file_ends.ts";
 import { LineDecoder } from "./line_decoder.ts";
 import { LineScanner, type ScanListener } from "../../lines/line_scanner.ts";
 import type { LineId, NumberedLine } from "../../formats/native/marker.ts";
 import { type NumberedFile, NumberedFiles } from "./numbered_files.ts";
 import { RecorderLines } from "./recorder_lines.ts";
+import type { TestLine } from "./test_spans.ts";
 
 /** A line that cannot be read. Nothing is lost if the line that it claims to be is intact elsewhere. */
 export interface Damage extends Pick<Interruption, "cause" | "line"> {
@@ -45,6 +46,11 @@ export function* scanFiles(parts: readonly LogPart[], context: ScanContext): Pas
   return { files, scans, recorders };
 }
 
+/** A name must be the same in every file, so it ends before a logger's suffix, or with the string that holds it. */
+function testNameIn(text: string, suffix: string): string {
+  return (withoutSuffix(text, suffix) ?? text).replace(/\\*".*|',?$/s, "").trim();
+}
+
 /** What one file holds. Its lines are counted as in `NumberedFiles`. */
 export class FileScan implements ScanListener {
   readonly recorders = new Set<RecorderLines>();
@@ -57,6 +63,7 @@ export class FileScan implements ScanListener {
   /** The first line of `recordLog` that cannot be read because it has no number, or 0. */
   unreadLine = 0;
   statements: readonly AppliedLine[] = [];
+  tests: TestLine[] = [];
   skippedLines = 0;
   lines = 0;
   readonly #all: Map<string, RecorderLines>;
@@ -91,6 +98,11 @@ export class FileScan implements ScanListener {
   *read(): Passes<number> {
     const log = new SavedLog([this.file], this.#maxLineChars);
     const scanner = new LineScanner(this, this.#maxLineChars);
+    // Statements may precede the first numbered line, which shows how the file quotes them.
+    let isFound = false;
+    const opening = new LineScanner({ intact: () => void (isFound = true) }, this.#maxLineChars);
+    yield* log.read((saved) => (opening.take(saved), !isFound));
+    scanner.quoting = opening.quoting;
     this.lines = yield* this.ends.watch(log.read((saved) => {
       const { interruption, isTooLong } = saved;
       if (interruption === undefined) scanner.take(saved);
@@ -101,6 +113,8 @@ export class FileScan implements ScanListener {
     scanner.finish();
     const isBroken = scanner.hasBrokenLines || this.damage.length > 0;
     this.statements = this.#applied.finish(isBroken ? 0 : this.file.offset + this.lines);
+    const suffix = this.#latest?.suffix ?? "";
+    this.tests = this.tests.map(({ line, name }) => ({ line, name: testNameIn(name, suffix) }));
     return this.lines;
   }
 
@@ -124,6 +138,10 @@ export class FileScan implements ScanListener {
 
   applied(text: string, { line }: SavedLine): void {
     if (!this.#isUnnumbered || this.#latest !== null) this.#applied.add(text, this.file.offset + line);
+  }
+
+  test(text: string, { line }: SavedLine): void {
+    this.tests.push({ name: detached(text), line: this.file.offset + line });
   }
 
   unnumbered({ line, text }: SavedLine): void {

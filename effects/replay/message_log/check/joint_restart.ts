@@ -1,0 +1,41 @@
+// Notices that all nodes restart together with other states than they had. Separate tests look like that, and so does a
+// storage that loses its data.
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import type { Log } from "../../../../core/log.ts";
+import type { Node } from "../../../../core/node.ts";
+import { entriesMatch } from "../../checks/invariants/entries.ts";
+import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
+
+export class JointRestart {
+  /** The line of the first restart of the first such group. */
+  line: number | undefined;
+  readonly #stepped = new Set<NodeId>();
+  /** The nodes that have restarted, and have heard only from each other since. */
+  readonly #restarts = new Map<NodeId, { readonly line: number; readonly hasOtherState: boolean }>();
+
+  /** `before` is the state of the event's node. */
+  take(event: LogEvent, before: Node | undefined): void {
+    const { happened, line, node } = event;
+    if (this.line !== undefined) return;
+    if ("message" in happened) this.#stepped.add(node);
+    const from = this.#restarts.has(node) ? peerMessageOf(event)?.from : undefined;
+    if (from !== undefined && this.#stepped.has(from) && !this.#restarts.has(from)) this.#restarts.delete(node);
+    if (!("state" in happened) || happened.isRepeated || before === undefined || !this.#stepped.has(node)) return;
+    const hasOtherState = !mayHaveStored(before, happened.state);
+    if (hasOtherState || !this.#restarts.has(node)) this.#restarts.set(node, { line, hasOtherState });
+    if (happened.state.configuration.voters.some((id) => this.#stepped.has(id) && !this.#restarts.has(id))) return;
+    // A node that has received nothing may look the same in both tests.
+    const changed = [...this.#restarts.values()].filter((one) => one.hasOtherState);
+    if (2 * changed.length > this.#restarts.size) this.line = Math.min(...changed.map((one) => one.line));
+  }
+}
+
+/** Whether a node that crashes in the state `before` may recover `state`. Its latest writes may be lost. */
+function mayHaveStored(before: Node, { log, term }: Node): boolean {
+  const index = Math.min(before.commit, before.stable);
+  const storedTerm = before.log.termAt(before.stable);
+  const entryOf = (some: Log): EntryId => index > some.snapshot.index ? some.at(index) : some.snapshot;
+  const hasOtherEntry = before.log.knows(index) && log.knows(index) && !entriesMatch(entryOf(before.log), entryOf(log));
+  const hasNewEntry = log.last.term >= before.log.last.term && log.lastIndex > before.log.lastIndex;
+  return term >= storedTerm && term <= before.term && log.lastIndex >= index && !hasOtherEntry && !hasNewEntry;
+}
