@@ -5,7 +5,7 @@ import { checkLog, type LogReport, recordLog } from "../../../effects/replay/mes
 import { HostCluster } from "../../host/host_cluster.ts";
 import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
-import { doubleVote, Processes } from "../message_log/processes.ts";
+import { doubleVote, emptyNode, Processes } from "../message_log/processes.ts";
 import { checkFiles } from "../message_log/recorded_runs.ts";
 import type { Lines } from "../saved/forms.ts";
 import { numbered, type Result, resultOf } from "./numbered_runs.ts";
@@ -59,7 +59,10 @@ Deno.test("one faulty restart, or a correct restart of all nodes, suggests no se
   const cluster = new Processes().lead(1, "a");
   for (const id of [1, 2, 3]) cluster.restart(id, `n${id}`);
   cluster.lead(2, "b").give(2, { type: "Applied", index: 9 });
-  for (const files of [cluster.files, doubleVote((one) => one.restart(3, "n3", { vote: O.none }))]) {
+  const emptied = new Processes().lead(1, "a");
+  emptied.start(3, "n3", { ...emptyNode(3), term: 1 });
+  const alone = new Map([["n3", emptied.give(3, { type: "Campaign" }).files.get("n3")!]]);
+  for (const files of [cluster.files, alone, doubleVote((one) => one.restart(3, "n3", { vote: O.none }))]) {
     const { hints, notes } = reportOf(numbered(files).flat());
     assert(hints.length > 0 && !notes.join().includes("separate tests"), notes.join());
   }

@@ -23,7 +23,10 @@ export class JointRestart {
     if (!("state" in happened) || happened.isRepeated || before === undefined || !this.#stepped.has(node)) return;
     const hasOtherState = !mayHaveStored(before, happened.state);
     if (hasOtherState || !this.#restarts.has(node)) this.#restarts.set(node, { line, hasOtherState });
-    if (happened.state.configuration.voters.some((id) => this.#stepped.has(id) && !this.#restarts.has(id))) return;
+    const { voters } = happened.state.configuration;
+    if (voters.some((id) => this.#stepped.has(id) && !this.#restarts.has(id))) return;
+    // The log of one node says nothing about its peers.
+    if (this.#restarts.size === 1 && voters.length > 1) return;
     // A node that has received nothing may look the same in both tests.
     const changed = [...this.#restarts.values()].filter((one) => one.hasOtherState);
     if (2 * changed.length > this.#restarts.size) this.line = Math.min(...changed.map((one) => one.line));
