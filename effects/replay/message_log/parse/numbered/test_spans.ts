@@ -40,9 +40,10 @@ export class TestSpans {
   /** `gapLines` are the lines that follow missing numbers. A test's line may have been lost with those. */
   constructor(files: NumberedFiles, tests: readonly TestLine[], gapLines: readonly number[]) {
     const fileOf = ({ line }: { readonly line: number }): NumberedFile => files.fileOf(line);
-    this.unordered = tests.filter((one) => files.isReordered(fileOf(one)));
-    const testsByFile = groupBy(tests.filter((one) => !files.isReordered(fileOf(one))), fileOf);
-    const gapsByFile = groupBy(gapLines.map((line) => ({ line, name: null })), fileOf);
+    const isOrdered = (one: { readonly line: number }): boolean => !files.isReordered(fileOf(one));
+    this.unordered = tests.filter((one) => !isOrdered(one));
+    const testsByFile = groupBy(tests.filter(isOrdered), fileOf);
+    const gapsByFile = groupBy(gapLines.map((line) => ({ line, name: null })).filter(isOrdered), fileOf);
     const spans = new Map<NumberedFile, readonly TestSpan[]>();
     const spansOf = (file: NumberedFile): readonly TestSpan[] =>
       entryOf(spans, file, () => {
