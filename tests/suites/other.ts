@@ -31,6 +31,7 @@ import "../host/growth_test.ts";
 import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";
 import "../host/log_to_test_test.ts";
+import "../host/machine/check_machine_test.ts";
 import "../host/pure_host_test.ts";
 import "../host/rerun_test.ts";
 import "../host/start_host_test.ts";

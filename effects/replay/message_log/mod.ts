@@ -1,6 +1,7 @@
 /**
  * Message logs: the messages that a cluster's nodes received, one per line. Record them, fold them through the reducer,
- * and check them for safety violations, including the logs of other implementations.
+ * and check them for safety violations, including the logs of other implementations. {@linkcode checkMachine} tests a
+ * state machine with their commands.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -28,6 +29,7 @@ export { type Evidence, initialEvidence, type SafetyAssumptions } from "../check
 export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
 export type { LogFormat } from "./events/format_traits.ts";
 export type { LogReport, LogViolation } from "./report/report.ts";
+export { checkMachine } from "./check_machine.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";
 export {

@@ -1,0 +1,150 @@
+// Copies a state or a reply into a form that can be compared later, because a machine may update its state in place.
+// Nothing here recurses, so long chains and cycles are safe.
+import { isInstance } from "../../runtime/realm.ts";
+
+/** A primitive value, or a {@linkcode Composite}. */
+export type Captured = unknown;
+
+export const NULL_PROTOTYPE = "Object with a null prototype";
+
+const NONE: readonly never[] = [];
+
+/** A captured object. Which object it was is not compared, because immutable states share parts freely. */
+export class Composite {
+  /** How a program reaches `values`. */
+  access: "field" | "index" | "get" | "has" = "field";
+  /** The key of each value. It is empty for an array. */
+  keys: readonly unknown[] = NONE;
+  values: ArrayLike<Captured> = NONE;
+  /** The objects in a `Set`, and the `[key, value]` of each key of a `Map` that is an object. Their order is ignored. */
+  members: readonly Captured[] = NONE;
+  /** The content of a built-in object without fields, such as a `Date`. */
+  text = "";
+  /** Whether the value refers to it more than once. Every cycle has such an object. */
+  isShared = false;
+
+  /** `kind` is the name of its class. */
+  constructor(readonly kind: string) {}
+}
+
+export interface Capture {
+  readonly root: Captured;
+  /** About the number of values in it, as a measure of the work that it costs. */
+  readonly size: number;
+  /** Whether it has a function or an instance of a user's class, whose private data is not captured. */
+  readonly mayHideData: boolean;
+}
+
+/** Comparing or copying this many bytes costs about as much as one value. */
+export const BYTES_PER_VALUE = 32;
+
+/** A longer array is probably sparse, so it is read by its keys. */
+const MAX_DENSE_LENGTH = 2 ** 24;
+
+const TRANSPARENT_KINDS: ReadonlySet<string> = new Set(["Object", NULL_PROTOTYPE, "Array", "Map", "Set", "Date"]);
+
+export function capture(value: unknown): Capture {
+  if (!isReference(value)) return { root: comparable(value), size: sizeOf(value), mayHideData: false };
+  const composites = new Map<object, Composite>();
+  let size = 0;
+  let mayHideData = false;
+  const visit = (child: unknown): Captured => {
+    size += sizeOf(child);
+    if (!isReference(child)) return comparable(child);
+    const known = composites.get(child);
+    if (known !== undefined) known.isShared = true;
+    else composites.set(child, new Composite(kindOf(child)));
+    return known ?? composites.get(child);
+  };
+  const root = visit(value);
+  // The loop also visits the objects that `fill` adds to the map.
+  for (const [object, composite] of composites) {
+    fill(composite, object, visit);
+    mayHideData ||= !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
+  }
+  return { root, size, mayHideData };
+}
+
+function fill(composite: Composite, object: object, visit: (child: unknown) => Captured): void {
+  if (composite.kind === "Object") fillFields(composite, object, Object.keys(object), visit);
+  else if (Array.isArray(object) && object.length <= MAX_DENSE_LENGTH) {
+    composite.access = "index";
+    composite.values = Array.from(object, visit);
+  } else if (isInstance(object, Map)) {
+    const entries = [...object];
+    const keyed = entries.filter(([key]) => !isReference(key));
+    composite.access = "get";
+    composite.keys = keyed.map(([key]) => comparable(key));
+    composite.values = keyed.map(([, value]) => visit(value));
+    composite.members = entries.filter(([key]) => isReference(key)).map(visit);
+  } else if (isInstance(object, Set)) {
+    const elements = [...object];
+    composite.access = "has";
+    composite.keys = elements.filter((element) => !isReference(element)).map(visit);
+    composite.values = composite.keys.map(() => true);
+    composite.members = elements.filter(isReference).map(visit);
+  } else if (ArrayBuffer.isView(object) || isInstance(object, ArrayBuffer)) {
+    composite.access = "index";
+    composite.values = copyElements(object);
+  } else if (isInstance(object, Date)) composite.text = object.toJSON() ?? "Invalid Date";
+  else if (isInstance(object, RegExp)) composite.text = String(object);
+  else if (isInstance(object, Error)) {
+    const keys = new Set(["name", "message", ...Object.keys(object)]);
+    keys.delete("stack");
+    fillFields(composite, object, [...keys], visit);
+  } else {
+    fillFields(composite, object, Object.keys(object), visit);
+    // A `URL` or a value of `Temporal` has no fields, and shows its content only in this way.
+    if (composite.keys.length === 0 && Symbol.toStringTag in object && "toJSON" in object) {
+      composite.text = JSON.stringify(object);
+    }
+  }
+}
+
+/** A field whose value is `undefined` counts as missing, because JSON drops it and reading it gives the same. */
+function fillFields(
+  composite: Composite,
+  object: object,
+  keys: readonly string[],
+  visit: (child: unknown) => Captured,
+): void {
+  const present: string[] = [];
+  const values: Captured[] = [];
+  for (const key of keys) {
+    const value: unknown = Reflect.get(object, key);
+    if (value === undefined) continue;
+    present.push(key);
+    values.push(visit(value));
+  }
+  composite.keys = present;
+  composite.values = values;
+}
+
+function copyElements(binary: ArrayBufferView | ArrayBuffer): ArrayLike<Captured> {
+  if (!ArrayBuffer.isView(binary)) return new Uint8Array(binary).slice();
+  // The `slice` of a `Buffer` would share its memory.
+  if ("length" in binary) return Uint8Array.prototype.slice.call(binary);
+  return new Uint8Array(binary.buffer, binary.byteOffset, binary.byteLength).slice();
+}
+
+function kindOf(object: object): string {
+  if (isInstance(object, Uint8Array)) return "Uint8Array"; // codecs return a `Buffer` for one, and the other way around
+  const prototype = Object.getPrototypeOf(object);
+  return prototype === null ? NULL_PROTOTYPE : prototype.constructor?.name ?? "Object";
+}
+
+function sizeOf(value: unknown): number {
+  if (typeof value === "string") return 1 + value.length / BYTES_PER_VALUE;
+  if (!isReference(value)) return 1;
+  const isBinary = ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer);
+  return 4 + (isBinary ? value.byteLength / BYTES_PER_VALUE : 0);
+}
+
+/** Each process has its own symbols, so only their descriptions can agree. */
+function comparable(primitive: unknown): unknown {
+  return typeof primitive === "symbol" ? Symbol.for(primitive.description ?? "") : primitive;
+}
+
+function isReference(value: unknown): value is object {
+  return (typeof value === "object" && value !== null) || typeof value === "function";
+}

@@ -1,0 +1,99 @@
+// One copy of a user's machine, on the host's own replica code.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import type { HostMachine } from "../shell/api.ts";
+import { type Replica, replicaOf } from "../shell/replica.ts";
+import { type Capture, capture } from "./capture.ts";
+import { type Difference, findDifference } from "./difference.ts";
+import { Environment, type Setting, type Within } from "./environment.ts";
+import type { History } from "./history.ts";
+
+/** What all copies of one check have in common. */
+export interface Subject {
+  readonly machine: HostMachine<unknown, unknown, unknown>;
+  readonly view: ((state: unknown) => unknown) | undefined;
+  readonly history: History;
+  readonly within: Within;
+}
+
+/** A copy's state at one position. */
+export interface Checkpoint {
+  /** The state, or its view. */
+  readonly seen: Capture;
+  readonly snapshot: Bytes;
+}
+
+export class Copy {
+  readonly environment: Environment;
+  readonly replica: Replica;
+  readonly #subject: Subject;
+
+  constructor(subject: Subject, setting: Setting) {
+    this.#subject = subject;
+    this.environment = new Environment(setting);
+    this.replica = replicaOf(subject.machine);
+    if (subject.history.start !== null) this.replica.restore(subject.history.start.data);
+  }
+
+  /** Applies the command that leads to `position`. Returns its reply, or what the machine has thrown. */
+  apply(position: number): Either<unknown, unknown> {
+    const { history, within } = this.#subject;
+    return E.tryCatch(
+      () => within(this.environment, () => this.replica.apply(history.commands[position - 1])),
+      (error) => Object(error).cause, // the replica wraps the machine's error
+    );
+  }
+
+  look(): Capture {
+    return captureView(this.#subject, this.replica.state);
+  }
+
+  /** How this copy's state differs from that of `expected`. */
+  differenceFrom(expected: Checkpoint): Difference | null {
+    const difference = findDifference(expected.seen.root, this.look().root);
+    if (difference !== null) return { ...difference, path: `${rootOf(this.#subject)}${difference.path}` };
+    return expected.seen.mayHideData && this.#subject.view === undefined ? this.#hiddenDifference(expected) : null;
+  }
+
+  /**
+   * Private fields show only in snapshots. A codec may write different bytes for equal states, such as a time or another
+   * order, so the bytes count only if decoding and encoding reproduces the expected ones.
+   */
+  #hiddenDifference({ snapshot }: Checkpoint): Difference | null {
+    const own = this.replica.save();
+    if (equalBytes(own, snapshot)) return null;
+    const scratch = replicaOf(this.#subject.machine);
+    const [actual, expected] = [own, snapshot].map((data) => {
+      scratch.restore(data);
+      return scratch.save();
+    });
+    if (!equalBytes(expected, snapshot)) return null;
+    const difference = findDifference(capture(readable(expected)).root, capture(readable(actual)).root);
+    return difference && { ...difference, path: `snapshot${difference.path}` };
+  }
+}
+
+export function captureView({ view }: Subject, state: unknown): Capture {
+  try {
+    return capture(view === undefined ? state : view(state));
+  } catch (cause) {
+    throw new UnreadableState(
+      `checkMachine cannot read ${view === undefined ? "the state" : "view(state)"}: ${cause}`,
+      { cause },
+    );
+  }
+}
+
+/** The test's `view` or a getter has thrown, which says nothing about the replicas. */
+export class UnreadableState extends Error {}
+
+export function rootOf({ view }: Subject): string {
+  return view === undefined ? "state" : "view(state)";
+}
+
+/** The value of a snapshot in JSON, so that a difference has a path. Any other snapshot stays bytes. */
+function readable(data: Bytes): unknown {
+  return E.getOrElse((): unknown => data)(E.tryCatch(() => JSON.parse(new TextDecoder().decode(data)), String));
+}

@@ -1,0 +1,171 @@
+// Finds where two captured values differ. The order of keys is ignored, also in a `Map` or a `Set`, and so is the sign of
+// zero. If either matters to a machine, a later reply or state shows it.
+import { groupBy } from "../../runtime/group_by.ts";
+import { type Captured, Composite } from "./capture.ts";
+
+export interface Difference {
+  /** As a program would write it, such as `.users.get("ada")[2]`. */
+  readonly path: string;
+  /** Short descriptions of both values. */
+  readonly expected: string;
+  readonly actual: string;
+}
+
+interface Pair {
+  readonly expected: Captured;
+  readonly actual: Captured;
+  /** The pair of objects that have these values, or null for the root. */
+  readonly parent: Pair | null;
+  readonly access: Composite["access"] | "member";
+  readonly key: unknown;
+}
+
+const MISSING = Symbol("missing");
+
+/** Members of a `Set` are matched by a hash of this many levels. Those that agree so far are matched in their order. */
+const HASH_DEPTH = 8;
+const MAX_SHOWN_CHARS = 80;
+const MAX_SHOWN_STEPS = 20;
+
+/** Returns the difference with the shortest path, or null if the values are equal. */
+export function findDifference(expected: Captured, actual: Captured): Difference | null {
+  if (isSame(expected, actual)) return null;
+  const queue: Pair[] = [{ expected, actual, parent: null, access: "field", key: null }];
+  const compared = new Map<Composite, Set<Composite>>();
+  const hashes = new Map<Composite, number[]>();
+  for (const pair of queue) {
+    const { actual, expected } = pair;
+    if (!(expected instanceof Composite && actual instanceof Composite)) return describe(pair);
+    if (expected.kind !== actual.kind || expected.text !== actual.text) return describe(pair);
+    if (expected.isShared) {
+      const partners = compared.get(expected) ?? new Set();
+      if (partners.has(actual)) continue;
+      compared.set(expected, partners.add(actual));
+    }
+    const add = (access: Pair["access"], key: unknown, expected: Captured, actual: Captured): void => {
+      if (!isSame(expected, actual)) queue.push({ expected, actual, parent: pair, access, key });
+    };
+    pairValues(expected, actual, add);
+    if (expected.members.length + actual.members.length > 0) pairMembers(expected, actual, hashes, add);
+  }
+  return null;
+}
+
+type AddPair = (access: Pair["access"], key: unknown, expected: Captured, actual: Captured) => void;
+
+function isSame(a: Captured, b: Captured): boolean {
+  return a === b || Object.is(a, b);
+}
+
+function pairValues(expected: Composite, actual: Composite, add: AddPair): void {
+  const { access, keys, values } = expected;
+  if (keys.length === actual.keys.length && keys.every((key, i) => key === actual.keys[i])) {
+    const shorter = Math.min(values.length, actual.values.length);
+    for (let i = 0; i < shorter; i++) add(access, access === "index" ? i : keys[i], values[i], actual.values[i]);
+    if (values.length > shorter) add(access, shorter, values[shorter], MISSING);
+    if (actual.values.length > shorter) add(access, shorter, MISSING, actual.values[shorter]);
+    return;
+  }
+  const others = new Map(actual.keys.map((key, i) => [key, actual.values[i]]));
+  keys.forEach((key, i) => {
+    add(access, key, values[i], others.has(key) ? others.get(key) : MISSING);
+    others.delete(key);
+  });
+  for (const [key, value] of others) add(access, key, MISSING, value);
+}
+
+function pairMembers(expected: Composite, actual: Composite, hashes: Map<Composite, number[]>, add: AddPair): void {
+  const hash = (member: Captured): number => hashOf(member, HASH_DEPTH, hashes);
+  const others = groupBy(actual.members.toReversed(), hash);
+  const unmatched = expected.members.flatMap((member, position) => {
+    const match = others.get(hash(member))?.pop();
+    if (match !== undefined) add("member", position, member, match);
+    return match === undefined ? [position] : [];
+  });
+  const left = [...others.values()].flat();
+  for (const position of unmatched) add("member", position, expected.members[position], left.pop() ?? MISSING);
+  for (const member of left) add("member", actual.members.indexOf(member), MISSING, member);
+}
+
+/** Equal values have equal hashes. It adds the hashes of the parts, so that their order does not matter. */
+function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>): number {
+  if (!(value instanceof Composite)) return hashOfText(String(value));
+  if (depth === 0) return 0;
+  const byDepth = known.get(value) ?? [];
+  known.set(value, byDepth);
+  if (byDepth[depth] !== undefined) return byDepth[depth];
+  const { access, keys, members, text, values } = value;
+  let sum = hashOfText(text);
+  for (let i = 0; i < values.length; i++) {
+    sum += hashOfText(`${String(access === "index" ? i : keys[i])} ${hashOf(values[i], depth - 1, known)}`);
+  }
+  for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known)}`);
+  return byDepth[depth] = sum;
+}
+
+/** FNV-1a. */
+function hashOfText(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  return hash;
+}
+
+function describe(pair: Pair): Difference {
+  const steps: string[] = [];
+  for (let at = pair; at.parent !== null; at = at.parent) steps.push(stepOf(at));
+  steps.reverse();
+  if (steps.length > MAX_SHOWN_STEPS) steps.splice(MAX_SHOWN_STEPS / 2, steps.length - MAX_SHOWN_STEPS, "…");
+  const { access, actual, expected } = pair;
+  const skipped = typeof expected === "string" && typeof actual === "string" ? skippablePrefix(expected, actual) : 0;
+  const showWhole = (value: Captured): string => {
+    if (value === MISSING) return access === "has" ? "false" : "missing";
+    return skipped > 0 ? `…${show(String(value).slice(skipped))}` : show(value);
+  };
+  return { path: steps.join(""), expected: showWhole(expected), actual: showWhole(actual) };
+}
+
+/** Long strings are shown from shortly before their first difference. */
+function skippablePrefix(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length++;
+  return Math.max(0, length - MAX_SHOWN_CHARS / 2);
+}
+
+function stepOf({ access, key }: Pair): string {
+  switch (access) {
+    case "field":
+      return /^[A-Za-z_$][\w$]*$/.test(String(key)) ? `.${key}` : `[${show(key)}]`;
+    case "index":
+      return `[${key}]`;
+    case "get":
+    case "has":
+      return `.${access}(${show(key)})`;
+    case "member":
+      return `[member ${key}]`;
+  }
+}
+
+/** Describes a captured value in one short line. */
+export function show(value: Captured): string {
+  const text = showTo(value, 3);
+  return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
+}
+
+function showTo(value: Captured, depth: number): string {
+  if (typeof value === "string") return JSON.stringify(value.slice(0, MAX_SHOWN_CHARS));
+  if (!(value instanceof Composite)) return typeof value === "bigint" ? `${value}n` : String(value);
+  const { access, keys, kind, members, text, values } = value;
+  if (text !== "") return `${kind} ${text}`;
+  // Each part takes at least three characters with its comma, so `show` would drop any further ones.
+  const maxParts = Math.ceil(MAX_SHOWN_CHARS / 3);
+  const showPart = (i: number): string => {
+    if (access === "has") return showTo(keys[i], 0);
+    return `${access === "index" ? "" : `${String(keys[i])}: `}${showTo(values[i], depth - 1)}`;
+  };
+  const parts = depth === 0 ? ["…"] : [
+    ...Array.from({ length: Math.min(values.length, maxParts) }, (_, i) => showPart(i)),
+    ...members.slice(0, maxParts).map((member) => showTo(member, depth - 1)),
+  ];
+  const name = kind === "Object" || kind === "Array" ? "" : `${kind} `;
+  return access === "index" ? `${name}[${parts.join(", ")}]` : `${name}{${parts.join(", ")}}`;
+}

@@ -1,0 +1,103 @@
+// Finds the first command at which replicas of a machine would differ or stop, and the likely cause.
+import { findDifference } from "./difference.ts";
+import { captureView, Copy, rootOf, type Subject } from "./copy.ts";
+import { type Setting, waitForNextMillisecond } from "./environment.ts";
+import type { RecordedSnapshot } from "./history.ts";
+import {
+  compareRecorded,
+  type Mismatch,
+  REFERENCE_SETTING,
+  runLateStarts,
+  runReference,
+  runRestored,
+  runUnrestored,
+  type Trace,
+} from "./runs.ts";
+
+export type Cause =
+  | { readonly type: "clock" | "random"; readonly functions: readonly string[] }
+  | { readonly type: "outside" | "snapshot" | "stop" }
+  /** `rival` is another node's snapshot of the same state, if the two differ. */
+  | { readonly type: "recorded"; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined };
+
+export interface Fault extends Mismatch {
+  readonly cause: Cause;
+}
+
+const OTHER_SETTING: Setting = { clock: "late", random: "high" };
+
+/** Each round of the search for the first faulty command divides the commands in question into this many parts. */
+const SEARCH_PARTS = 16;
+
+/** Returns the reference's trace, and the first fault. */
+export function findFault(subject: Subject): { readonly trace: Trace; readonly fault: Fault | null } {
+  const trace = runReference(subject, subject.history.commands.length);
+  let fault = checkInitial(subject) ?? firstFault(subject, trace);
+  // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
+  while (fault !== null && fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
+    const { matched, position } = fault;
+    const step = Math.ceil((position - matched) / SEARCH_PARTS);
+    const isCheckpoint = (at: number): boolean =>
+      at <= matched ? trace.checkpoints.has(at) || at === matched : (at - matched) % step === 0;
+    const closer = firstFault(subject, runReference(subject, position, isCheckpoint));
+    if (closer === null || closer.position - closer.matched >= position - matched) break;
+    fault = closer;
+  }
+  return { trace, fault };
+}
+
+/** Every copy starts from a snapshot of `initial`, so no comparison of copies would show what that snapshot loses. */
+function checkInitial(subject: Subject): Fault | null {
+  if (subject.history.start !== null) return null;
+  const given = captureView(subject, subject.machine.initial);
+  const difference = findDifference(given.root, new Copy(subject, REFERENCE_SETTING).look().root);
+  if (difference === null) return null;
+  const what = { type: "differs", difference: { ...difference, path: rootOf(subject) + difference.path } } as const;
+  return { position: 0, matched: 0, what, cause: { type: "snapshot" } };
+}
+
+/** Each run ends before the fault that the earlier runs have found, so the last fault found is the first in the history. */
+function firstFault(subject: Subject, trace: Trace): Fault | null {
+  const runs: readonly ((end: number) => Fault | null)[] = [
+    (end) => {
+      const mismatch = runRestored(subject, trace, end);
+      return mismatch &&
+        { ...mismatch, cause: { type: isRepeatable(subject, trace, mismatch) ? "snapshot" : "outside" } };
+    },
+    (end) => {
+      const mismatch = runLateStarts(subject, trace, end);
+      return mismatch && { ...mismatch, cause: { type: "outside" } };
+    },
+    (end) => {
+      const found = compareRecorded(subject, trace, end);
+      return found && { ...found.mismatch, cause: { type: "recorded", snapshot: found.snapshot, rival: found.rival } };
+    },
+  ];
+  const first = faultOfSetting(subject, trace) ?? (trace.stop && { ...trace.stop, cause: { type: "stop" } });
+  return runs.reduce<Fault | null>(
+    (known, run) => run(known === null ? trace.end : known.position - 1) ?? known,
+    first,
+  );
+}
+
+/** Changes the clock and the random numbers together. Only if that matters, further runs show which of them does. */
+function faultOfSetting(subject: Subject, trace: Trace): Fault | null {
+  waitForNextMillisecond();
+  const { called, mismatch } = runUnrestored(subject, trace, Infinity, OTHER_SETTING);
+  if (mismatch === null) return called.clock.size === 0 ? null : faultOfPresent(subject, trace);
+  if (!isRepeatable(subject, trace, mismatch)) return { ...mismatch, cause: { type: "outside" } };
+  const onlyClock = runUnrestored(subject, trace, mismatch.position, { ...REFERENCE_SETTING, clock: "late" });
+  const type = onlyClock.mismatch === null ? "random" : "clock";
+  const functions = [...called[type]];
+  return { ...mismatch, cause: functions.length === 0 ? { type: "outside" } : { type, functions } };
+}
+
+function faultOfPresent(subject: Subject, trace: Trace): Fault | null {
+  const { called, mismatch } = runUnrestored(subject, trace, Infinity, { ...REFERENCE_SETTING, clock: "present" });
+  return mismatch && { ...mismatch, cause: { type: "clock", functions: [...called.clock] } };
+}
+
+/** Whether a copy that differs from the reference in nothing matches it up to the mismatch. */
+function isRepeatable(subject: Subject, trace: Trace, { position }: Mismatch): boolean {
+  return runUnrestored(subject, trace, position, REFERENCE_SETTING).mismatch === null;
+}

@@ -1,0 +1,209 @@
+// Runs copies of a machine through a history. The first one, the *reference*, leaves a trace of its replies and of its
+// state at *checkpoints*. Each later copy differs from it in one way in which real replicas do, and must match that trace.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { equalBytes } from "../../runtime/bytes.ts";
+import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
+import { type Checkpoint, Copy, type Subject, UnreadableState } from "./copy.ts";
+import { type Difference, findDifference } from "./difference.ts";
+import type { Environment, Setting } from "./environment.ts";
+import type { RecordedSnapshot } from "./history.ts";
+
+export const REFERENCE_SETTING: Setting = { clock: "early", random: "low" };
+
+/**
+ * Comparing a growing state after each command would take quadratic time. So checkpoints, and replies that are objects,
+ * may each cost this many captured values at first, and this many more for each command.
+ */
+const INITIAL_BUDGET = 100_000;
+const BUDGET_PER_COMMAND = 20;
+
+export interface Trace {
+  /** By position. A reply is missing if it was beyond the budget. */
+  readonly replies: ReadonlyMap<number, Capture>;
+  /** By position, in ascending order. */
+  readonly checkpoints: ReadonlyMap<number, Checkpoint>;
+  /** The last position that the reference has reached. */
+  readonly end: number;
+  /** Why the reference has stopped early, if it has. */
+  readonly stop: Mismatch | null;
+  readonly state: unknown;
+}
+
+/** The first position at which a copy has failed, or has not matched the trace. */
+export interface Mismatch {
+  readonly position: number;
+  /** The last position at which its state is known to have matched. */
+  readonly matched: number;
+  readonly what:
+    | { readonly type: "differs"; readonly difference: Difference }
+    /** `isAlone` means that the other copy has applied this command without an error. */
+    | { readonly type: "throws"; readonly error: unknown; readonly isAlone: boolean }
+    | { readonly type: "codecFails"; readonly error: unknown };
+}
+
+/** Runs the reference up to `end`. Without `isCheckpoint`, the budget chooses the checkpoints. */
+export function runReference(subject: Subject, end: number, isCheckpoint?: (position: number) => boolean): Trace {
+  const copy = new Copy(subject, REFERENCE_SETTING);
+  const replies = new Map<number, Capture>();
+  const checkpoints = new Map<number, Checkpoint>();
+  let [stateCost, replyCost, matched] = [0, 0, 0];
+  const traceTo = (end: number, stop: Mismatch | null): Trace => ({
+    replies,
+    checkpoints,
+    end,
+    stop,
+    state: copy.replica.state,
+  });
+  for (let position = 0; position <= end; position++) {
+    const budget = INITIAL_BUDGET + position * BUDGET_PER_COMMAND;
+    if (position > 0) {
+      const reply = copy.apply(position);
+      if (E.isLeft(reply)) {
+        return traceTo(position - 1, {
+          position,
+          matched,
+          what: { type: "throws", error: reply.left, isAlone: false },
+        });
+      }
+      if (replyCost <= budget || typeof reply.right !== "object" || reply.right === null) {
+        const captured = capture(reply.right);
+        replies.set(position, captured);
+        if (typeof reply.right === "object") replyCost += captured.size;
+      }
+    }
+    const isRequired = position === end || subject.history.snapshots.has(position);
+    if (!(isRequired || (isCheckpoint?.(position) ?? stateCost <= budget))) continue;
+    const seen = copy.look();
+    const snapshot = tryCodec(() => copy.replica.save());
+    if (E.isLeft(snapshot)) return traceTo(position - 1, { position, matched, what: snapshot.left });
+    checkpoints.set(position, { seen, snapshot: snapshot.right });
+    stateCost += seen.size + snapshot.right.length / BYTES_PER_VALUE;
+    matched = position;
+  }
+  return traceTo(end, null);
+}
+
+/** Runs a copy that takes no snapshot. `called` has the clocks and the sources of randomness that it has used. */
+export function runUnrestored(
+  subject: Subject,
+  trace: Trace,
+  end: number,
+  setting: Setting,
+): { readonly mismatch: Mismatch | null; readonly called: Environment["called"] } {
+  const copy = new Copy(subject, setting);
+  const mismatch = follow(copy, trace, 0, Math.min(end, trace.end), (checkpoint) => compare(copy, checkpoint));
+  const { stop } = trace;
+  // The reference's own clock or random numbers may be the reason why it has thrown.
+  const isAlone = mismatch === null && stop?.what.type === "throws" && stop.position <= end &&
+    E.isRight(copy.apply(stop.position));
+  return {
+    mismatch: isAlone ? { ...stop, what: { ...stop.what, isAlone } } : mismatch,
+    called: copy.environment.called,
+  };
+}
+
+/** Runs a copy that is restored from its own snapshot at every checkpoint. */
+export function runRestored(subject: Subject, trace: Trace, end: number): Mismatch | null {
+  const copy = new Copy(subject, REFERENCE_SETTING);
+  return follow(
+    copy,
+    trace,
+    0,
+    end,
+    (checkpoint) => compare(copy, checkpoint, () => copy.replica.restore(copy.replica.save())),
+  );
+}
+
+/**
+ * Starts a copy at each checkpoint, the last one first, like a node that joins late. A copy that applies all commands in
+ * order would fill a cache outside the state just as the reference did, and so would agree with it.
+ */
+export function runLateStarts(subject: Subject, trace: Trace, end: number): Mismatch | null {
+  const copy = new Copy(subject, REFERENCE_SETTING);
+  let first: Mismatch | null = null;
+  let until = end;
+  for (const [position, { snapshot }] of [...trace.checkpoints].reverse()) {
+    if (position >= until) continue;
+    const restored = tryCodec(() => copy.replica.restore(snapshot));
+    const mismatch = E.isLeft(restored)
+      ? { position, matched: position, what: restored.left }
+      : follow(copy, trace, position, until, (checkpoint, at) => at === position ? null : compare(copy, checkpoint));
+    first = mismatch ?? first;
+    until = position;
+  }
+  return first;
+}
+
+/** Compares the reference with the snapshots of real nodes. Returns the first one that differs. */
+export function compareRecorded(
+  subject: Subject,
+  trace: Trace,
+  end: number,
+):
+  | { readonly mismatch: Mismatch; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined }
+  | null {
+  let matched = 0;
+  for (const [position, checkpoint] of trace.checkpoints) {
+    const snapshots = subject.history.snapshots.get(position) ?? [];
+    if (position > end || snapshots.length === 0) continue;
+    const distinct = snapshots.filter((one, i) => i === snapshots.findIndex(({ data }) => equalBytes(data, one.data)));
+    const outcomes = distinct.map((snapshot) => {
+      const copy = new Copy({ ...subject, history: { ...subject.history, start: null } }, REFERENCE_SETTING);
+      return { snapshot, what: compare(copy, checkpoint, () => copy.replica.restore(snapshot.data)) };
+    });
+    for (const { snapshot, what } of outcomes) {
+      if (what === null) continue;
+      const rival = outcomes.find((other) => JSON.stringify(other.what) !== JSON.stringify(what))?.snapshot;
+      return { mismatch: { position, matched, what }, snapshot, rival };
+    }
+    matched = position;
+  }
+  return null;
+}
+
+/** Applies the commands after `start` up to `end`, compares their replies, and calls `check` at each checkpoint. */
+function follow(
+  copy: Copy,
+  trace: Trace,
+  start: number,
+  end: number,
+  check: (checkpoint: Checkpoint, position: number) => Mismatch["what"] | null,
+): Mismatch | null {
+  let matched = start;
+  for (let position = start; position <= end; position++) {
+    const checkpoint = trace.checkpoints.get(position);
+    const what = (position === start ? null : applyAndCompare(copy, trace, position)) ??
+      (checkpoint === undefined ? null : check(checkpoint, position));
+    if (what !== null) return { position, matched, what };
+    if (checkpoint !== undefined) matched = position;
+  }
+  return null;
+}
+
+function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Mismatch["what"] | null {
+  const reply = copy.apply(position);
+  if (E.isLeft(reply)) return { type: "throws", error: reply.left, isAlone: true };
+  const expected = replies.get(position);
+  const difference = expected === undefined ? null : findDifference(expected.root, capture(reply.right).root);
+  return difference && { type: "differs", difference: { ...difference, path: `reply${difference.path}` } };
+}
+
+/** Compares the copy's state with a checkpoint, after `restore` has replaced it. */
+function compare(copy: Copy, checkpoint: Checkpoint, restore: () => void = () => {}): Mismatch["what"] | null {
+  const difference = tryCodec(() => {
+    restore();
+    return copy.differenceFrom(checkpoint);
+  });
+  if (E.isLeft(difference)) return difference.left;
+  return difference.right && { type: "differs", difference: difference.right };
+}
+
+function tryCodec<A>(work: () => A): Either<Mismatch["what"], A> {
+  try {
+    return E.right(work());
+  } catch (error) {
+    if (error instanceof UnreadableState) throw error;
+    return E.left({ type: "codecFails", error });
+  }
+}

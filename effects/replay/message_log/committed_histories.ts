@@ -1,0 +1,99 @@
+// Takes the committed commands and the snapshots from a message log, for `checkMachine`.
+import * as O from "fp-ts/lib/Option.js";
+import { type Bytes, type Entry, isConfChange, type NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
+import type { History, RecordedSnapshot } from "../../host/machine/history.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
+import type { Events } from "./events/log_event.ts";
+import { LogFold } from "./fold/log_fold.ts";
+import type { DiskMode } from "./formats/native/log_line.ts";
+import { replayText } from "./read_log.ts";
+
+/** What the nodes of one run have committed and saved, by index. */
+interface Run {
+  readonly entries: Map<number, Entry>;
+  readonly snapshots: Map<number, RecordedSnapshot[]>;
+}
+
+/** A history for each run, and another one for each snapshot at which a run resumes after lost entries. */
+export function committedHistories(log: string | Bytes | Iterable<string>): readonly History[] {
+  const { log: { native }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
+  if (native === null) {
+    throw unusable(
+      "it has no header or repeated state of recordLog, so the nodes' entries are unknown. Pass a longer part of it.",
+    );
+  }
+  const runs = story.groups.map(({ events }) => foldRun(events, native.disk));
+  const histories = runs.flatMap((run, i) => historiesOf(run, runs.length > 1 ? ` of run ${i + 1}` : ""));
+  if (histories.some(({ commands }) => commands.length > 0)) return histories;
+  throw unusable(
+    runs.some(({ entries }) => [...entries.values()].some(isCommand))
+      ? "the entries before its commands are lost, and no snapshot replaces them. Pass a longer part of it."
+      : "it has no committed command. Propose some while you record, and wait for their replies.",
+  );
+}
+
+/** Reads each node's log up to its commit index, because a restarted host applies entries outside of any step. */
+function foldRun(events: Events, disk: DiskMode): Run {
+  const run: Run = { entries: new Map(), snapshots: new Map() };
+  const fold = new LogFold(disk);
+  for (const event of events) {
+    if ("state" in event.happened) collect(run, null, event.happened.state);
+    for (const { after, before } of fold.take(event)) collect(run, before, after);
+  }
+  return run;
+}
+
+/** Adds what is new in `node` since its state `before`. */
+function collect({ entries, snapshots }: Run, before: Node | null, node: Node): void {
+  const { commit, id, log, snapshot } = node;
+  for (let index = Math.max(log.first, (before?.commit ?? 0) + 1); index <= Math.min(commit, log.lastIndex); index++) {
+    const entry = log.at(index);
+    const known = entries.get(index) ?? entry;
+    if (known.term !== entry.term || !equalBytes(known.data, entry.data)) throw conflictAt(index, id);
+    entries.set(index, known);
+  }
+  if (O.isNone(snapshot) || snapshot === before?.snapshot || snapshot.value.index === 0) return;
+  const { data, index } = snapshot.value;
+  const known = snapshots.get(index) ?? [];
+  if (known.some((one) => one.node === id && equalBytes(one.data, data))) return;
+  snapshots.set(index, [...known, { node: id, index, data }]);
+}
+
+function historiesOf({ entries, snapshots }: Run, suffix: string): readonly History[] {
+  const histories: History[] = [];
+  let end = -1;
+  for (const start of [0, ...snapshots.keys()].sort((a, b) => a - b)) {
+    if (start <= end) continue;
+    const [first = null, ...others] = snapshots.get(start) ?? [];
+    const commands: Entry[] = [];
+    const byPosition = new Map([[0, others]]);
+    for (let entry = entries.get((end = start) + 1); entry !== undefined; entry = entries.get(end + 1)) {
+      end = entry.index;
+      if (isCommand(entry)) commands.push(entry);
+      const taken = snapshots.get(end);
+      if (taken !== undefined) byPosition.set(commands.length, [...byPosition.get(commands.length) ?? [], ...taken]);
+    }
+    if (first === null && end === 0) continue;
+    const nameOf = (position: number): string => `entry ${commands[position - 1].index}${suffix}`;
+    histories.push({ start: first, commands, snapshots: byPosition, nameOf });
+  }
+  return histories;
+}
+
+/** As in the host, which gives the machine neither a membership change nor a new leader's empty entry. */
+function isCommand(entry: Entry): boolean {
+  return !isConfChange(entry) && entry.data.length > 0;
+}
+
+function conflictAt(index: number, node: NodeId): BadInput {
+  return unusable(
+    `node ${node} commits another entry at index ${index} than was committed before. Check the log with replay. ` +
+      'If it has several tests, record numbered lines, and write the line "raftfold: test NAME" before each test.',
+  );
+}
+
+function unusable(reason: string): BadInput {
+  return new BadInput(`checkMachine cannot use this log: ${reason}`);
+}

@@ -1,0 +1,146 @@
+// `checkMachine` with given commands.
+import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
+import type { HostMachine } from "../../../effects/host/mod.ts";
+import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { landingTest } from "../../support/tiers.ts";
+import {
+  type Command,
+  commandsOf,
+  CORRECT,
+  FAULTY,
+  inPlace,
+  jsonOf,
+  linkedList,
+  type Machine,
+  storing,
+} from "./machines.ts";
+
+const commands = commandsOf(40);
+
+function errorOf(...args: Parameters<typeof checkMachine<unknown, Command, unknown>>): string {
+  return assertThrows(() => checkMachine(...args), Error).message;
+}
+
+for (const [name, [create, ...patterns]] of Object.entries(FAULTY)) {
+  Deno.test(`checkMachine fails a machine that ${name}`, () => {
+    const message = errorOf(create(), { commands });
+    for (const pattern of patterns) assertMatch(message, pattern);
+  });
+}
+
+for (const [name, create] of Object.entries(CORRECT)) {
+  Deno.test(`checkMachine passes a machine that ${name}`, () => {
+    assertEquals(checkMachine(create(), { commands }).commands, commands.length);
+  });
+}
+
+Deno.test("checkMachine returns the final state, and how much it has checked", () => {
+  const machine: HostMachine<number[], number, null> = {
+    initial: [0],
+    apply: (list, n, index) => [[...list, n * index], null],
+  };
+  assertEquals(checkMachine(machine, { commands: new Set([5, 7]) }), {
+    state: [0, 5, 14],
+    commands: 2,
+    restores: 3,
+    snapshots: 0,
+  });
+});
+
+Deno.test("checkMachine names the first faulty command, whichever fault comes first", () => {
+  const numbered = Array.from({ length: 9 }, (_, n): Command => ({ op: "put", key: "a", n }));
+  for (const [clockAt, lossAt, throwAt] of [[2, 4, 6], [4, 2, 6], [6, 4, 2]]) {
+    const valueOf = ({ n }: Command) =>
+      n === clockAt ? Date.now() : n === lossAt ? new Date(0) : n === throwAt ? JSON.parse("") : n;
+    assertStringIncludes(
+      errorOf(storing(valueOf, jsonOf()), { commands: numbered }),
+      'at commands[2], {op: "put", key: "a", n: 2}:',
+    );
+  }
+});
+
+Deno.test("view selects what checkMachine compares, but does not hide replies", () => {
+  const cached = (reply: (state: { sum: number; last?: number }) => unknown): Machine =>
+    inPlace<{ sum: number; last?: number }>({ sum: 0 }, (state, { n }) => {
+      const result = reply(state);
+      Object.assign(state, { sum: state.sum + n, last: n });
+      return result;
+    }, jsonOf(({ sum }) => ({ sum })));
+  const view = (state: unknown): number => Object(state).sum;
+  assertMatch(errorOf(cached(() => null), { commands }), /state\.last .*option view/s);
+  checkMachine(cached(() => null), { commands, view });
+  assertMatch(
+    errorOf(cached(({ last }) => last), { commands, view }),
+    /reply is \d+ without a snapshot, and undefined/,
+  );
+  assertMatch(
+    errorOf(cached(() => null), { commands, view: () => JSON.parse("") }),
+    /^checkMachine cannot read view\(state\)/,
+  );
+});
+
+Deno.test("checkMachine restores the globals, and a function that the machine has kept gives real values", () => {
+  const owners = [globalThis, Date, Date.prototype, Math, performance, crypto, Temporal.Now];
+  const names = ["Date", "now", "constructor", "random", "randomUUID", "getRandomValues", "instant"];
+  const globals = () => owners.flatMap((owner) => names.map((name) => Object.getOwnPropertyDescriptor(owner, name)));
+  const [before, startedAt] = [globals(), Date.now()];
+  let kept = (): number => 0;
+  checkMachine(storing(() => (kept = Date.now, 1)), { commands });
+  errorOf(storing(() => JSON.parse("")), { commands });
+  errorOf(storing(() => 1), { commands, view: () => JSON.parse("") });
+  assertEquals(globals().filter((descriptor, i) => descriptor?.value !== before[i]?.value), []);
+  assertEquals(globals(), before);
+  assertLess(Math.abs(kept() - startedAt), 3_600_000);
+});
+
+Deno.test("checkMachine refuses a call that would check nothing", () => {
+  const machine = storing(() => 1);
+  const refusals: readonly (readonly [unknown, unknown, string])[] = [
+    [machine, { commands: [] }, "at least one command"],
+    [machine, {}, "either the option commands or log"],
+    [machine, { commands, log: "" }, "either the option commands or log"],
+    [machine, { command: commands }, 'Unknown option "command"'],
+    [machine, undefined, "The options must be an object"],
+    [machine, { commands: "put" }, "commands must be an array"],
+    [machine, { log: Promise.resolve("") }, "Await it first"],
+    [machine, { commands, view: "sum" }, "view must be a function"],
+    [machine, { commands: [1, new Date(0)] }, "A host would refuse commands[1]: JSON cannot hold an instance of Date"],
+    [undefined, { commands }, "The machine must be an object"],
+  ];
+  for (const [given, options, message] of refusals) {
+    assertThrows(() => checkMachine(given as Machine, options as { commands: [] }), Error, message);
+  }
+});
+
+landingTest("checkMachine finds the first faulty command between the checkpoints of a large state", () => {
+  const many = Array.from({ length: 700 }, (_, n): Command => ({ op: "put", key: `k${n}`, n }));
+  assertLess(checkMachine(storing(({ n }) => [n]), { commands: many }).restores, many.length / 2);
+  for (const fault of [() => Date.now(), () => new Date(0), () => ({ toJSON: () => JSON.parse("") })]) {
+    const machine = storing(({ n }) => n === 634 ? fault() : [n], jsonOf());
+    assertStringIncludes(errorOf(machine, { commands: many }), "at commands[634], ");
+  }
+});
+
+landingTest("the work of checkMachine grows linearly, also if each reply is the whole state", () => {
+  const [small, large] = [1_000, 4_000].map((count) => {
+    let work = 0;
+    const counted = (n: number) => ({
+      get n() {
+        work++;
+        return n;
+      },
+    });
+    const codec = jsonOf<{ n: number }[]>(undefined, (list) => list.map(({ n }: { n: number }) => counted(n)));
+    checkMachine(inPlace<{ n: number }[]>([], (list, { n }) => (list.push(counted(n)), list), codec), {
+      commands: commandsOf(count),
+    });
+    return work;
+  });
+  assertLess(large, 4 * small);
+});
+
+landingTest("checkMachine compares a chain that is deeper than the stack", () => {
+  const machine = linkedList(({ n }) => n);
+  const initial = commandsOf(20_000).reduce((list, command) => machine.apply(list, command, 0)[0], {});
+  assertEquals(checkMachine({ ...machine, initial }, { commands: commands.slice(0, 1) }).restores, 2);
+});
