@@ -2,6 +2,7 @@
 import { eventsOfLog } from "../../replay/edit/run_events.ts";
 import type { Target } from "../../replay/edit/target.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";
+import { isFaultOfMachine } from "../../replay/message_log/report/machine_faults.ts";
 import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
 import { isPeerType } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";
@@ -35,11 +36,18 @@ const OF_THE_TIMER: readonly Observation["kind"][] = [
 const CHECK_STORAGE = "test your storage with checkStorage from /host";
 
 /** `shrunk` has the findings of the result. */
-export function adviceOn({ findings: { log }, hint }: Target, shrunk: Findings): Advice {
+export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): Advice {
+  const { log } = findings;
   if (!log.native?.isRecorded) {
     const storage = log.format === "raftfold" ? ` If a node has restarted, also ${CHECK_STORAGE}.` : "";
     const text = "Next: a log cannot be fed to this implementation. To test a fix, run it under fuzzRaft or fuzz " +
       `(docs/guides/fuzz.md).${storage}`;
+    return { test: "fuzz", text };
+  }
+  if (isFaultOfMachine(findings, group)) {
+    const text =
+      "Next: the entries agree, so test your state machine: pass it and the original log to checkMachine from " +
+      `/log. If you do not use startHost, run your host under fuzzRaft with exerciseSnapshots: true (${GUIDE}).`;
     return { test: "fuzz", text };
   }
   const mistake = hint?.finding.mistake;

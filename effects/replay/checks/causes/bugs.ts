@@ -129,6 +129,8 @@ export const BUGS = {
   "wrong-apply-index": "An entry is stored or applied at the wrong index.",
   "uncommitted-entry-applied": "A node applies an entry before it is committed.",
   "applied-entry-replaced": "The node has overwritten an entry that it had applied.",
+  "machine-differs":
+    "The nodes apply the same entries, but their state machines differ. apply must use only the state and the command, and a snapshot must restore the whole state. Test a machine of startHost with checkMachine from /log.",
   "command-text-differs": "The printed text of a command depends on the node that applies it.",
 
   // The log and its surroundings.

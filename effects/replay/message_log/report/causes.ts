@@ -9,6 +9,7 @@ import { type Cause, diagnose } from "../../checks/diagnosis.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
+import { isFaultOfMachine } from "./machine_faults.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";
 import { HANDLER_HINTS, isHandlerHint } from "../check/hints/kinds.ts";
@@ -37,6 +38,7 @@ export function withCauses(findings: Findings, observed: readonly Transit[] = []
   for (const [group, violations] of groupBy(findings.violations, ({ group }) => group)) {
     const { driven, events, voters } = group;
     const window = driven === undefined ? WINDOW : DRIVEN_WINDOW;
+    const ofMachine = isFaultOfMachine(findings, group) ? [suspect("machine-differs", true)] : null;
     let history: History | null = null;
     let start = 0;
     let end = 0;
@@ -53,7 +55,7 @@ export function withCauses(findings: Findings, observed: readonly Transit[] = []
         isDriven: driven !== undefined,
         indexOffset: findings.log.indexOffset,
       });
-      diagnosed.set(found, { ...found, diagnosis: diagnose(inContext(suspects, found, findings), null) });
+      diagnosed.set(found, { ...found, diagnosis: diagnose(ofMachine ?? inContext(suspects, found, findings), null) });
     }
   }
   return { ...findings, violations: findings.violations.map((found) => diagnosed.get(found) ?? found) };
