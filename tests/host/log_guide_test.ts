@@ -1,6 +1,7 @@
 /** The commands of the guide "From a log to a test" print what it shows, in a project that has copied the example. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { cpSync } from "node:fs";
+import { type KeyValueHost, keyValueMachine } from "../../docs/examples/host/machine.ts";
 import { type HostStorage, startHost } from "../../effects/host/mod.ts";
 import { recordLog } from "../../effects/replay/message_log/mod.ts";
 import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
@@ -12,7 +13,7 @@ import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 
 /** What the guide asks of its reader, with the project's storage. Time is simulated, and pauses during a write. */
-async function recordNodes(project: string): Promise<void> {
+async function recordNodes(project: string, commands: readonly string[] = []): Promise<void> {
   const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`)
     .replace(/"(@raftfold\/[^"]+)"/g, (_, name) => JSON.stringify(import.meta.resolve(name)));
   const { openFile } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
@@ -23,7 +24,7 @@ async function recordNodes(project: string): Promise<void> {
   };
   Deno.mkdirSync(`${project}/logs`);
   for (const isNew of [true, false]) {
-    const hosts: { receive(json: unknown): unknown; close(): Promise<unknown> }[] = [];
+    const hosts: KeyValueHost[] = [];
     for (const id of voters) {
       const file: HostStorage = await openFile(`${data}/${id}`, { isNew });
       const storage: HostStorage = {
@@ -37,9 +38,13 @@ async function recordNodes(project: string): Promise<void> {
         Deno.writeTextFileSync(`${project}/logs/node-${id}.jsonl`, `${line}\n`, { append: true });
       const { step } = recordLog({ numbered: true, now: () => clock.date(), write });
       const send = (to: number, json: unknown): void => void clock.after(10, () => hosts[to - 1].receive(json));
-      hosts.push(await startHost({ clock, id, random, send, step, storage, voters }));
+      hosts.push(await startHost({ clock, id, machine: keyValueMachine, random, send, step, storage, voters }));
     }
     await run(4_000);
+    for (const command of commands) {
+      const leader = hosts.find(({ node }) => node.role === "leader")!;
+      await Promise.all([leader.propose(command).then(() => leader.takeSnapshot()), run(500)]);
+    }
     await Promise.all([...hosts.map((host) => host.close()), run(100)]);
   }
 }
@@ -49,7 +54,11 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
   const cwd = tempDirectory();
   const { imports } = JSON.parse(Deno.readTextFileSync(`${ROOT}/import_map.json`));
   const packages = Object.entries(imports).filter(([, target]) => String(target).startsWith("npm:"));
-  const config = { links: [ROOT], lock: false, imports: Object.fromEntries(packages) };
+  const config = {
+    links: [ROOT],
+    lock: false,
+    imports: { ...Object.fromEntries(packages), "@std/assert": import.meta.resolve("@std/assert") },
+  };
   Deno.writeTextFileSync(`${cwd}/deno.json`, JSON.stringify(config));
   cpSync(`${ROOT}/docs/examples/host`, `${cwd}/host`, { recursive: true });
   const run = async (command: string, expectedCode: number): Promise<readonly string[]> => {
@@ -59,7 +68,7 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
     return stdout.trimEnd().replace(/ \(\d+m?s\)$/gm, "").split("\n");
   };
 
-  const [faultyStorage, storageTest, hostTest] = Array.from(
+  const [faultyStorage, storageTest, machineTest, hostTest] = Array.from(
     page.matchAll(/^```ts ignore\n([\s\S]*?)^```$/gm),
     ([, code]) => code,
   );
@@ -85,4 +94,15 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
   const hasty = hostTest.replace(/(await delay.*\n.*\n)(.*forEach.*\n)/, "$2$1");
   Deno.writeTextFileSync(`${cwd}/host_test.ts`, hasty);
   assertStringIncludes((await run(testWholeLog.replace("-R", "-R --no-check"), 1)).join("\n"), "host-rule-2");
+
+  Deno.removeSync(`${cwd}/logs`, { recursive: true });
+  await recordNodes(cwd, ["colour=red"]);
+  Deno.writeTextFileSync(`${cwd}/machine_test.ts`, machineTest);
+  await run("deno test -R machine_test.ts", 0);
+  const machine = Deno.readTextFileSync(`${cwd}/host/machine.ts`);
+  Deno.writeTextFileSync(`${cwd}/host/machine.ts`, machine.replace("separator + 1", "separator"));
+  assertStringIncludes(
+    (await run("deno test -R --no-check machine_test.ts", 1)).join("\n"),
+    'state.get("colour") is "=red"',
+  );
 });
