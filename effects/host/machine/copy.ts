@@ -29,6 +29,7 @@ export class Copy {
   readonly environment: Environment;
   readonly replica: Replica;
   readonly #subject: Subject;
+  #scratch: Replica | undefined;
 
   constructor(subject: Subject, setting: Setting) {
     this.#subject = subject;
@@ -54,25 +55,51 @@ export class Copy {
   differenceFrom(expected: Checkpoint): Difference | null {
     const difference = findDifference(expected.seen.root, this.look().root);
     if (difference !== null) return { ...difference, path: `${rootOf(this.#subject)}${difference.path}` };
-    return expected.seen.mayHideData && this.#subject.view === undefined ? this.#hiddenDifference(expected) : null;
+    return this.#mayHideData(expected) ? this.#hiddenDifference(expected) : null;
+  }
+
+  /** Restores this copy from its own snapshot, and returns how it then differs from `expected`. */
+  restoreAndCompare(expected: Checkpoint): Difference | null {
+    const snapshot = this.replica.save();
+    const loss = this.#mayHideData(expected) ? this.#hiddenLoss(snapshot) : null;
+    this.replica.restore(snapshot);
+    return this.differenceFrom(expected) ?? loss;
+  }
+
+  /** Private fields show only in snapshots. With a `view`, the test has chosen what to compare. */
+  #mayHideData({ seen }: Checkpoint): boolean {
+    return seen.mayHideData && this.#subject.view === undefined;
   }
 
   /**
-   * Private fields show only in snapshots. A codec may write different bytes for equal states, such as a time or another
-   * order, so the bytes count only if decoding and encoding reproduces the expected ones.
+   * A codec may write different bytes for equal states, such as a time or another order. So different bytes count only if
+   * decoding and encoding reproduces the expected ones.
    */
   #hiddenDifference({ snapshot }: Checkpoint): Difference | null {
     const own = this.replica.save();
     if (equalBytes(own, snapshot)) return null;
-    const scratch = replicaOf(this.#subject.machine);
-    const [actual, expected] = [own, snapshot].map((data) => {
-      scratch.restore(data);
-      return scratch.save();
-    });
-    if (!equalBytes(expected, snapshot)) return null;
-    const difference = findDifference(capture(readable(expected)).root, capture(readable(actual)).root);
-    return difference && { ...difference, path: `snapshot${difference.path}` };
+    const actual = this.#encodedAgain(own);
+    return equalBytes(this.#encodedAgain(snapshot), snapshot) ? differenceOfSnapshots(snapshot, actual) : null;
   }
+
+  /** What `decode` drops from this copy's `snapshot`, unless the codec only reorders it, or writes other bytes each time. */
+  #hiddenLoss(snapshot: Bytes): Difference | null {
+    const again = this.#encodedAgain(snapshot);
+    const isHarmless = equalBytes(again, snapshot) || equalBytes(again.toSorted(), snapshot.toSorted()) ||
+      !equalBytes(this.replica.save(), snapshot);
+    return isHarmless ? null : differenceOfSnapshots(snapshot, again);
+  }
+
+  #encodedAgain(snapshot: Bytes): Bytes {
+    this.#scratch ??= replicaOf(this.#subject.machine);
+    this.#scratch.restore(snapshot);
+    return this.#scratch.save();
+  }
+}
+
+function differenceOfSnapshots(expected: Bytes, actual: Bytes): Difference | null {
+  const difference = findDifference(capture(readable(expected)).root, capture(readable(actual)).root);
+  return difference && { ...difference, path: `snapshot${difference.path}` };
 }
 
 export function captureView({ view }: Subject, state: unknown): Capture {

@@ -92,7 +92,13 @@ export function runUnrestored(
   setting: Setting,
 ): { readonly mismatch: Mismatch | null; readonly called: Environment["called"] } {
   const copy = new Copy(subject, setting);
-  const mismatch = follow(copy, trace, 0, Math.min(end, trace.end), (checkpoint) => compare(copy, checkpoint));
+  const mismatch = follow(
+    copy,
+    trace,
+    0,
+    Math.min(end, trace.end),
+    (checkpoint) => compare(() => copy.differenceFrom(checkpoint)),
+  );
   const { stop } = trace;
   // The reference's own clock or random numbers may be the reason why it has thrown.
   const isAlone = mismatch === null && stop?.what.type === "throws" && stop.position <= end &&
@@ -111,7 +117,7 @@ export function runRestored(subject: Subject, trace: Trace, end: number): Mismat
     trace,
     0,
     end,
-    (checkpoint) => compare(copy, checkpoint, () => copy.replica.restore(copy.replica.save())),
+    (checkpoint) => compare(() => copy.restoreAndCompare(checkpoint)),
   );
 }
 
@@ -128,7 +134,10 @@ export function runLateStarts(subject: Subject, trace: Trace, end: number): Mism
     const restored = tryCodec(() => copy.replica.restore(snapshot));
     const mismatch = E.isLeft(restored)
       ? { position, matched: position, what: restored.left }
-      : follow(copy, trace, position, until, (checkpoint, at) => at === position ? null : compare(copy, checkpoint));
+      : follow(copy, trace, position, until, (checkpoint, at) =>
+        at === position ? null : compare(() =>
+          copy.differenceFrom(checkpoint)
+        ));
     first = mismatch ?? first;
     until = position;
   }
@@ -150,7 +159,11 @@ export function compareRecorded(
     const distinct = snapshots.filter((one, i) => i === snapshots.findIndex(({ data }) => equalBytes(data, one.data)));
     const outcomes = distinct.map((snapshot) => {
       const copy = new Copy({ ...subject, history: { ...subject.history, start: null } }, REFERENCE_SETTING);
-      return { snapshot, what: compare(copy, checkpoint, () => copy.replica.restore(snapshot.data)) };
+      const what = compare(() => {
+        copy.replica.restore(snapshot.data);
+        return copy.differenceFrom(checkpoint);
+      });
+      return { snapshot, what };
     });
     for (const { snapshot, what } of outcomes) {
       if (what === null) continue;
@@ -189,12 +202,9 @@ function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Mism
   return difference && { type: "differs", difference: { ...difference, path: `reply${difference.path}` } };
 }
 
-/** Compares the copy's state with a checkpoint, after `restore` has replaced it. */
-function compare(copy: Copy, checkpoint: Checkpoint, restore: () => void = () => {}): Mismatch["what"] | null {
-  const difference = tryCodec(() => {
-    restore();
-    return copy.differenceFrom(checkpoint);
-  });
+/** A comparison of states may call the codec, which may fail. */
+function compare(find: () => Difference | null): Mismatch["what"] | null {
+  const difference = tryCodec(find);
   if (E.isLeft(difference)) return difference.left;
   return difference.right && { type: "differs", difference: difference.right };
 }

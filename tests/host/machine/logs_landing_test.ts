@@ -126,6 +126,22 @@ Deno.test("a log that has lost its beginning or its middle resumes at a snapshot
   assertMatch(errorOf(machine, lines.slice(-5)), /^checkMachine cannot use this log/);
 });
 
+Deno.test("each run of a log starts from the initial state", async () => {
+  for (const isShared of [true, false]) {
+    const log: string[] = [];
+    const recorder = () => recordLog({ numbered: true, write: (line) => log.push(line) }).step;
+    const shared = recorder();
+    for (const script of ["abcd", "efghi"]) {
+      log.push(`raftfold: test ${script}`);
+      const step = isShared ? shared : recorder();
+      await run(script, () => ({ step, snapshotEvery: 3 }));
+    }
+    const { commands, state } = checkMachine(TEXT_MACHINE, { log });
+    assertEquals([state, commands], ["efghi", 9]);
+    assertMatch(errorOf(CHANGED, log), /entry \d+ of run 2/);
+  }
+});
+
 Deno.test("a log without a usable command is refused with the reason", async () => {
   assertMatch(errorOf(TEXT_MACHINE, await record("")), /cannot use this log: it has no committed command/);
   assertMatch(

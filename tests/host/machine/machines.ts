@@ -273,6 +273,11 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
     SNAPSHOT,
     /reply is 2 without a snapshot, and 1 after/,
   ],
+  "has a codec that writes a private field, but does not read it": [
+    () => ledger(({ n }) => n, jsonOf((one) => one.list(), () => new Ledger())),
+    SNAPSHOT,
+    /snapshot\[0\] is \d+ without a snapshot, and missing/,
+  ],
   "has a codec that cannot read what it writes": [
     () => storing(({ n }) => n, jsonOf(undefined, (json) => Object.keys(json).length > 2 ? JSON.parse("") : json)),
     /A snapshot fails: The snapshot cannot be decoded/,
