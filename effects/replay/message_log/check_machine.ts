@@ -40,10 +40,10 @@ export function checkMachine<State, Command, Reply>(
   machine: HostMachine<State, Command, Reply>,
   options:
     & (
-      | { readonly commands: Iterable<NoInfer<Command>>; readonly log?: undefined }
+      | { readonly commands: Iterable<Command>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
     )
-    & { readonly view?: (state: NoInfer<State>) => unknown },
+    & { readonly view?: (state: State) => unknown },
 ): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number } {
   if (typeof machine?.apply !== "function") refuse("The machine", "an object with initial and apply", machine);
   const { commands, log, view } = definedOptions(options, ["commands", "log", "view"]);
