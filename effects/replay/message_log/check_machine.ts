@@ -40,7 +40,8 @@ export function checkMachine<State, Command, Reply>(
   machine: HostMachine<State, Command, Reply>,
   options:
     & (
-      | { readonly commands: Iterable<Command>; readonly log?: undefined }
+      // Only the machine determines `Command`. TypeScript before 5.4 has no `NoInfer` to say that.
+      | { readonly commands: Iterable<[Command][Command extends unknown ? 0 : never]>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
     )
     & { readonly view?: (state: State) => unknown },

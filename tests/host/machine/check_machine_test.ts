@@ -47,6 +47,19 @@ Deno.test("checkMachine returns the final state, and how much it has checked", (
   });
 });
 
+Deno.test("the machine determines the type of the commands that checkMachine takes", () => {
+  const machine: HostMachine<{ sum: number }, { op: "add" | "get" }, null> = {
+    initial: { sum: 0 },
+    apply: ({ sum }, { op }) => [{ sum: op === "add" ? sum + 1 : sum }, null],
+  };
+  assertEquals(
+    checkMachine(machine, { commands: [{ op: "add" }, { op: "get" }], view: ({ sum }) => sum }).state.sum,
+    1,
+  );
+  // @ts-expect-error: the machine has no such command
+  checkMachine(machine, { commands: [{ op: "drop" }] });
+});
+
 Deno.test("checkMachine names the first faulty command, whichever fault comes first", () => {
   const numbered = Array.from({ length: 9 }, (_, n): Command => ({ op: "put", key: "a", n }));
   for (const [clockAt, lossAt, throwAt] of [[2, 4, 6], [4, 2, 6], [6, 4, 2]]) {
