@@ -6,6 +6,7 @@ import { right } from "../../support/either.ts";
 import { Processes } from "../message_log/processes.ts";
 import { type Lines, wrapped } from "../saved/forms.ts";
 import { numbered, type Result, resultOf } from "./numbered_runs.ts";
+import { LOGGERS } from "./properties.ts";
 
 const PRINTERS: Readonly<Record<string, (line: string) => string>> = {
   "util.inspect": (message) => inspect({ message, level: "info" }, { colors: true }),
@@ -64,6 +65,14 @@ Deno.test("numbered lines are read in a JUnit report and in a CSV export, also i
     assertEquals(resultWith(lines), PASSED, name);
     assertEquals(resultWith(lines.map((msg) => JSON.stringify({ msg }))), PASSED, `${name}, in JSON`);
     assertEquals(resultWith(lines.map((line) => line.replace("<a", "<b"))), INCOMPLETE, `${name}, altered`);
+  }
+});
+
+Deno.test("a line of CSV or XML may be inside a record, or split", () => {
+  const lines = numbered(new Processes().lead(1, 'é"').files).flat();
+  for (const quoted of [lines.map(LOGGERS.CSV), lines.map(LOGGERS.XML)]) {
+    assertEquals(resultOf([reportOf(quoted.map((line) => JSON.stringify({ log: `${line}\n` })))]), PASSED);
+    assertEquals(resultOf([reportOf(wrapped(quoted, 71))]), PASSED);
   }
 });
 

@@ -123,11 +123,7 @@ export class LineScanner {
     }
     const quoting = depth < MAX_NESTED_STRINGS ? quotingOf(text.slice(index)) : null;
     if (quoting !== null) {
-      const known = this.#intactLines;
-      for (const line of quoting(text)) this.#scan(line, saved, depth + 1);
-      if (depth === 0 && this.#intactLines > known) this.quoting = quoting;
-      // A cell or an element may have ended an applied command early.
-      this.hasBrokenLines = true;
+      this.#takeQuoted(text, quoting, saved, depth);
       return null;
     }
     const start = depth < MAX_NESTED_STRINGS ? startOfString(text, index) : -1;
@@ -147,6 +143,20 @@ export class LineScanner {
     else if (applied !== undefined) this.#listener.applied?.(start < 0 ? text.slice(index) : applied, saved);
     else this.#addDamaged(text, saved, "is quoted in another way than in JSON, CSV or XML");
     return null;
+  }
+
+  #takeQuoted(text: string, quoting: Unquote, saved: SavedLine, depth: number): void {
+    const [known, earlier] = [this.#intactLines, this.#fragments.get(saved.source)];
+    for (const line of quoting(text)) this.#scan(line, saved, depth + 1);
+    if (depth === 0 && this.#intactLines > known) this.quoting = quoting;
+    // A cell or an element may have ended an applied command early.
+    this.hasBrokenLines = true;
+    const opened = this.#fragments.get(saved.source);
+    const start = text.lastIndexOf("{", text.lastIndexOf("raftfold"));
+    if (opened === undefined || opened === earlier || start < 0) return;
+    // The line may be split within an escape, so its parts are joined before they are unquoted.
+    this.#fragments.delete(saved.source);
+    this.#open(text.slice(start), saved, depth);
   }
 
   #open(text: string, saved: SavedLine, depth: number | null): void {

@@ -27,7 +27,7 @@ export const RECORDER_ID: RegExp = new RegExp(`^${ID}$`);
 /** A marker as it was written. */
 export const EXACT_MARKER: RegExp = new RegExp(String.raw`^\{"raftfold":"${ID_AND_NUMBER}([\da-f]{8})",`);
 
-const QUOTE = String.raw`(?:\\{0,15}(?:"{1,2}|&quot;|&#34;|&#x22;)|\\{1,8}u0022)`;
+const QUOTE = String.raw`(?:\\{0,15}(?:"(?:\\{0,7}")?|&quot;|&#34;|&#x22;)|\\{1,8}u0022)`;
 
 /** A marker anywhere in a text. It may be reformatted or escaped. */
 export const ANY_MARKER: RegExp = new RegExp(`raftfold${QUOTE} ?: ?${QUOTE}${ID_AND_NUMBER}[\\da-f]{8}(?!\\w)`);
