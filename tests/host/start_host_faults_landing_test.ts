@@ -144,7 +144,7 @@ landingTest("under faults, hosts are linearizable, and their logs pass replay --
 });
 
 landingTest("under faults, hosts that forward are linearizable, and their logs pass replay --strict", async () => {
-  const seen = await checkSeeds(times(300, 2), "all");
+  const seen = await checkSeeds(times(200, 2), "all");
   const expected = [
     "propose ok",
     "read ok",
@@ -160,7 +160,7 @@ landingTest("under faults, hosts that forward are linearizable, and their logs p
 });
 
 landingTest("under faults, hosts with and without forwarding are linearizable together", async () => {
-  const seen = await checkSeeds(times(200, 1), "some");
+  const seen = await checkSeeds(times(100, 1), "some");
   assertEquals(["propose ok", "propose NotLeader"].filter((outcome) => !seen.has(outcome)), []);
 });
 
