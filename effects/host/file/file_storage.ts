@@ -19,7 +19,7 @@ export interface Location {
 }
 
 /** Locks the file, and creates it if `isNew` is true. */
-export async function openStorage(location: Location, isNew: boolean): Promise<HostStorage> {
+export async function openStorage(location: Location, isNew: boolean): Promise<Required<HostStorage>> {
   checkExistence(location, isNew); // so that a mistyped path gets no lock file
   const file = new StorageFile(location, lock(location));
   try {

@@ -1,9 +1,9 @@
 // `openFileStorage` on real files, also together with the copies of the example's former storage.
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
-import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { openFileStorage } from "../../../effects/host/file/mod.ts";
-import type { HostWrite } from "../../../effects/host/mod.ts";
+import type { HostStorage, HostWrite } from "../../../effects/host/mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { releaseTest } from "../../support/tiers.ts";
@@ -12,8 +12,14 @@ import { append, snapshot, vote } from "./writes.ts";
 
 const test = testsThatNeed("read", "write");
 
+type Open = (path: string, options: { isNew: boolean }) => Promise<HostStorage>;
+
 /** Opens an existing file, makes the writes, and returns what was stored before them. */
-async function reopen(path: string, writes: readonly HostWrite[] = [], open = openFileStorage): Promise<unknown[]> {
+async function reopen(
+  path: string,
+  writes: readonly HostWrite[] = [],
+  open: Open = openFileStorage,
+): Promise<unknown[]> {
   const storage = await open(path, { isNew: false });
   try {
     const found = await storage.read();
@@ -24,7 +30,7 @@ async function reopen(path: string, writes: readonly HostWrite[] = [], open = op
   }
 }
 
-async function newFile(open = openFileStorage): Promise<string> {
+async function newFile(open: Open = openFileStorage): Promise<string> {
   const path = `${tempDirectory()}/node.jsonl`;
   await (await open(path, { isNew: true })).close?.();
   return path;
@@ -96,4 +102,16 @@ releaseTest("a file may exceed 512 MiB", async () => {
   assertGreater(statSync(path).size, 2 ** 29);
   const found = await reopen(path) as HostWrite[];
   assertEquals(found.filter(({ entries }, i) => entries[0].index === i + 1 && entries[0].data === data).length, 28);
+});
+
+test("a symbolic link shares its target's lock, and a snapshot replaces the target", async () => {
+  if (Deno.build.os === "windows") return; // creating a link needs a privilege there
+  const [volume, release] = [tempDirectory(), tempDirectory()];
+  symlinkSync("node.jsonl", `${volume}/current`);
+  symlinkSync(`${volume}/current`, `${release}/link`);
+  const storage = await openFileStorage(`${release}/link`, { isNew: true });
+  await assertRejects(() => reopen(`${volume}/node.jsonl`), Error, "is in use");
+  await storage.write(snapshot(1, "state"));
+  storage.close();
+  assertEquals([await reopen(`${volume}/node.jsonl`), readdirSync(release)], [[snapshot(1, "state")], ["link"]]);
 });
