@@ -115,6 +115,30 @@ export interface HostFailure {
 /**
  * A running host. Its requests never reject. Only the leader changes members and transfers, and without the option
  * `forward` only the leader proposes and reads. `await using` calls `close`.
+ *
+ * ```ts
+ * import { assert, assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { memoryHostStorage, type RunningHost, startHost } from "@raftfold/raftfold/host";
+ *
+ * const hosts: RunningHost<number, number, string>[] = [];
+ * const send = (to: number, message: unknown) => hosts[to - 1]?.receive(message);
+ * const machine = { initial: 0, apply: (total: number, add: number) => [total + add, "added"] as const };
+ * for (const id of [1, 2]) hosts.push(await startHost({ id, voters: [1], storage: memoryHostStorage(), send, machine }));
+ * const [host] = hosts;
+ * assert(host && E.isRight(await host.waitForLeader({ timeoutMs: 30_000 })));
+ *
+ * assertEquals(await host.propose(5), E.right("added"));
+ * assertEquals(await host.read(), E.right(5));
+ * assert(E.isRight(await host.takeSnapshot()));
+ *
+ * assert(E.isRight(await host.changeMembers({ addLearners: [2] })));
+ * assert(E.isRight(await host.changeMembers({ addVoters: [2] }))); // once node 2 has caught up
+ * assert(E.isRight(await host.transferLeadership(2)));
+ * const refused = await host.propose(1);
+ * assert(E.isLeft(refused) && refused.left.type === "NotLeader" && !refused.left.mayTakeEffect);
+ * for (const one of hosts) await one.close();
+ * ```
  */
 export interface RunningHost<State = undefined, Command = never, Reply = never> extends
   // A project with the target ES2022 cannot compile the name `Symbol.asyncDispose`, so the key is conditional.
@@ -132,49 +156,17 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
    * reports it as uncaught. In both cases, the storage has been closed.
    */
   readonly stopped: Promise<void>;
-  /**
-   * Handles a peer's message, and never throws. Returns false if the message is invalid or for another node.
-   *
-   * ```ts ignore
-   * socket.onmessage = ({ data }) => host.receive(JSON.parse(data));
-   * ```
-   */
+  /** Handles a peer's message, and never throws. Returns false if the message is invalid or for another node. */
   receive(message: unknown): boolean;
-  /**
-   * Waits until this node knows a leader.
-   *
-   * ```ts ignore
-   * const leader = await host.waitForLeader({ timeoutMs: 30_000 });
-   * if (E.isRight(leader)) console.log(`node ${leader.right.id} leads`);
-   * ```
-   */
+  /** Waits until this node knows a leader. */
   waitForLeader(options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
-  /**
-   * Replicates a command, and returns the machine's reply.
-   *
-   * ```ts ignore
-   * const reply = await host.propose({ add: 5 });
-   * const isSafeToRetry = E.isLeft(reply) && !reply.left.mayTakeEffect;
-   * ```
-   */
+  /** Replicates a command, and returns the machine's reply. */
   propose(command: Command, options?: HostRequestOptions): Promise<Either<HostFailure, Reply>>;
-  /**
-   * Returns a state that includes every command that was acknowledged before the call.
-   *
-   * ```ts ignore
-   * const state = await host.read({ signal: request.signal });
-   * if (E.isRight(state)) console.log(state.right.total);
-   * ```
-   */
+  /** Returns a state that includes every command that was acknowledged before the call. */
   read(options?: HostRequestOptions): Promise<Either<HostFailure, State>>;
   /**
    * Makes all changes atomically, and returns the new members once it is safe to stop the removed nodes. `addVoters`
    * also promotes learners, and `addLearners` also demotes voters. Repeating a change is harmless.
-   *
-   * ```ts ignore
-   * await host.changeMembers({ addLearners: [4] });
-   * await host.changeMembers({ addVoters: [4], remove: [3] }); // once node 4 has caught up
-   * ```
    */
   changeMembers(
     changes: {
@@ -184,14 +176,7 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
     },
     options?: HostRequestOptions,
   ): Promise<Either<HostFailure, ConfigurationIds>>;
-  /**
-   * Makes the voter `to` the leader. For at most one election timeout, proposals fail, or with `forward` wait.
-   *
-   * ```ts ignore
-   * if (host.node.role === "leader") await host.transferLeadership(2); // before a planned restart
-   * await host.close();
-   * ```
-   */
+  /** Makes the voter `to` the leader. For at most one election timeout, proposals fail, or with `forward` wait. */
   transferLeadership(to: NodeId, options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
   /** Replaces the applied entries in this node's storage by a snapshot, and returns its index. */
   takeSnapshot(options?: HostRequestOptions): Promise<Either<HostFailure, number>>;
