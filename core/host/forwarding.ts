@@ -43,21 +43,27 @@ export type BatchMessage = ProposeBatch | ProposeBatchResponse | ReadBatch | Rea
 
 // ---- The sender ----
 
-/** Where a node's requests go now: nowhere yet, to its own reducer, nowhere because the leader lacks the option, or to it. */
-export type Route = "Wait" | "Local" | "Unsupported" | NodeId;
+/**
+ * Where a node's requests go now: to the leader with this id, to its own reducer, or nowhere yet. They fail if the leader
+ * lacks the option, or if the node has been removed.
+ */
+export type Route = NodeId | "Local" | "Wait" | "Unsupported" | "Removed";
 
-/** The last terms in which a leader has offered forwarding, and in which one has answered that it no longer leads. */
-export interface KnownTerms {
-  readonly offered: number;
-  readonly ended: number;
+/** What a sender has learned since its start. */
+export interface Learned {
+  /** The last term whose leader has offered forwarding. */
+  readonly offeredTerm: number;
+  /** The last term whose leader has answered that it no longer leads. */
+  readonly endedTerm: number;
+  readonly wasMember: boolean;
 }
 
-export function routeOf(node: Node, { ended, offered }: KnownTerms): Route {
+export function routeOf(node: Node, { endedTerm, offeredTerm, wasMember }: Learned): Route {
   if (node.role === "leader") return "Local";
-  if (O.isNone(node.lead) || node.term === ended) return "Wait";
-  if (node.term !== offered) return "Unsupported";
   // The leader would ignore a node that is not a member, which could then not tell that its request has no effect.
-  return isMember(node, node.id) ? node.lead.value : "Wait";
+  if (!isMember(node, node.id)) return wasMember ? "Removed" : "Wait";
+  if (O.isNone(node.lead) || node.term === endedTerm) return "Wait";
+  return node.term === offeredTerm ? node.lead.value : "Unsupported";
 }
 
 /** The ticks until a batch is sent again. They double up to an election timeout, and are more for a very large command. */

@@ -104,7 +104,7 @@ Deno.test("forward: an invalid batch is refused, and so is every batch that lack
 });
 
 Deno.test("forward, rule 1: only the unanswered commands that have appeared are uncertain when the leader dies", async () => {
-  await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 1 } });
+  await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 6 } }); // two commands, or one entry
   const host = cluster.host(2);
   let appends = 0;
   cluster.delaysOf = ({ type }) => type === "ProposeBatchResponse" || (type === "Append" && ++appends > 2) ? [] : [1];
@@ -183,7 +183,8 @@ Deno.test("forward, rule 3: a node that is not a member gets no answer, and lear
     cluster.host(1).receive(copy);
   }
   await cluster.clock.advance(100);
-  assertEquals(failureOf(await cluster.until(cluster.host(3).propose("b"))), ["Timeout", false]);
+  assertEquals(failureOf(await cluster.host(3).propose("b")), ["NotLeader", false]);
+  assertEquals(failureOf(await cluster.until((await cluster.start(4)).propose("c"))), ["Timeout", false]);
   assertEquals([await textAfterAll(cluster), cluster.sent.filter(({ type }) => type.includes("BatchResponse"))], [
     "",
     [],
@@ -304,6 +305,32 @@ Deno.test("forward: a batch whose requests have ended is not repeated, and does 
   assertEquals(failureOf(await cluster.until(sent)), ["Timeout", true]);
   cluster.delaysOf = () => [1];
   assertEquals([await cluster.until(cluster.host(2).propose("c")), await textAfterAll(cluster)], [E.right(1), "c"]);
+});
+
+Deno.test("forward: under a lasting overload, a follower serves what it can, and refuses the rest without effect", async () => {
+  await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 6 } });
+  cluster.delaysOf = () => [25]; // 40 commands a second
+  const proposals = [];
+  for (let i = 0; i < 240; i++) {
+    proposals.push(cluster.host(2).propose("a", { timeoutMs: 1_500 }));
+    await cluster.clock.advance(12.5);
+  }
+  const outcomes = (await cluster.until(Promise.all(proposals))).map((result) =>
+    E.isRight(result) ? "ok" : `${failureOf(result)}`
+  );
+  assertEquals(new Set(outcomes), new Set(["ok", "Overloaded,false"]));
+  // In the last second, a batch may have lost one of its two commands.
+  assertGreater(outcomes.slice(-80).filter((outcome) => outcome === "ok").length, 20);
+});
+
+Deno.test("forward: a request that has waited for a leader is sent, however little time it has left", async () => {
+  await using cluster = await forwardingCluster();
+  cluster.isolated.add(2);
+  await cluster.clock.advance(2_000);
+  const proposal = cluster.host(2).propose("a");
+  await cluster.clock.advance(4_800);
+  cluster.isolated.clear();
+  assertEquals(await cluster.until(proposal), E.right(1));
 });
 
 landingTest("forward: a leader that cannot commit accepts a bounded number of commands, and of senders", async () => {

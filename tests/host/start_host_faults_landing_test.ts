@@ -1,5 +1,5 @@
 // Runs `startHost` under seeded faults, and checks its clients' history and its logs.
-import { assert, assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { main } from "../../effects/cli.ts";
 import type { HostFailure } from "../../effects/host/mod.ts";
@@ -43,6 +43,9 @@ async function run(seed: number, forwarding: Forwarding) {
     const call = ++time;
     const value = op === "get" ? null : `<${call}>`;
     const result: E.Either<HostFailure, unknown> = await (value === null ? host.read() : host.propose(value));
+    if (forwarding === "all" && E.isLeft(result) && result.left.type === "NotLeader") {
+      assertStringIncludes(result.left.message, "removed");
+    }
     const ok = E.isRight(result) || (result.left.mayTakeEffect ? null : false);
     const output = E.isRight(result) && result.right !== "" ? `${result.right}` : null;
     if (value !== null) proposals.set(host, [...proposals.get(host) ?? [], { value, ok, call }]);
@@ -151,12 +154,7 @@ landingTest("under faults, hosts that forward are linearizable, and their logs p
     ...isFullRun ? ["propose Unknown", "propose Stopped", "propose Timeout"] : [],
   ];
   assertEquals(expected.filter((outcome) => !seen.has(outcome)), []);
-  assertEquals(
-    ["propose NotLeader", "propose Replaced", "propose TransferInProgress", "read NotLeader"].filter((outcome) =>
-      seen.has(outcome)
-    ),
-    [],
-  );
+  assertEquals(["propose Replaced", "propose TransferInProgress"].filter((outcome) => seen.has(outcome)), []);
 });
 
 landingTest("under faults, hosts with and without forwarding are linearizable together", async () => {

@@ -10,8 +10,8 @@ export interface Limits {
 
 /** Requests that were made together and have the same limits. They share one timer, which costs more than a request. */
 export class Deadline<Request> {
+  readonly limits: Limits;
   readonly #clock: Pick<Clock, "after">;
-  readonly #limits: Limits;
   readonly #end: (request: Request, why: "Timeout" | "Aborted") => void;
   readonly #requests = new Set<Request>();
   readonly #releaseSignal?: () => void;
@@ -24,7 +24,7 @@ export class Deadline<Request> {
     end: (request: Request, why: "Timeout" | "Aborted") => void,
   ) {
     this.#clock = clock;
-    this.#limits = limits;
+    this.limits = limits;
     this.#end = end;
     this.#startTimer();
     if (limits.signal !== undefined) {
@@ -41,7 +41,7 @@ export class Deadline<Request> {
   }
 
   accepts({ signal, timeoutMs }: Limits): boolean {
-    return this.#isOpen && timeoutMs === this.#limits.timeoutMs && signal === this.#limits.signal;
+    return this.#isOpen && timeoutMs === this.limits.timeoutMs && signal === this.limits.signal;
   }
 
   add(request: Request): void {
@@ -58,7 +58,7 @@ export class Deadline<Request> {
   }
 
   #startTimer(): void {
-    const { timeoutMs } = this.#limits;
+    const { timeoutMs } = this.limits;
     this.#cancelTimer?.();
     if (timeoutMs !== Infinity) this.#cancelTimer = this.#clock.after(timeoutMs, () => this.#endAll("Timeout"));
   }

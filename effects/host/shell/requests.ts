@@ -18,6 +18,8 @@ import type { Settings } from "./settings.ts";
 
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
+/** The share of its timeout after which a queued request has too little time left to be worth sending. */
+const LATE_SHARE = 0.8;
 
 /** The queues, in the order in which a turn visits them. New batches come last, so they overtake no waiting one. */
 const WAITS = [
@@ -45,6 +47,8 @@ export type Submit<A> = (options?: HostRequestOptions, encode?: () => Bytes) => 
 
 export interface Request {
   readonly data: Bytes;
+  /** The tick after which it is late. */
+  readonly lateAt: number;
   /** Only the first call counts. */
   finish(outcome: Outcome<unknown>): void;
 }
@@ -75,8 +79,10 @@ export class Requests {
   readonly #host: RequestHost;
   readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
   readonly #defaultTimeoutMs: number;
+  readonly #maxBatchBytes: number;
   #lastDeadline?: Deadline<Request>;
   #lastTicket = 0;
+  #ticks = 0;
   #count = 0;
   #bytes = 0;
   #isStopped = false;
@@ -85,6 +91,8 @@ export class Requests {
     this.#settings = settings;
     this.#host = host;
     this.#defaultTimeoutMs = Math.max(5 * settings.raft.electionTick * settings.tickMs, 5_000);
+    // A forwarded batch is one message.
+    this.#maxBatchBytes = settings.forward ? settings.raft.maxSizePerMsg : MAX_BATCH_BYTES;
   }
 
   /** Returns a function whose calls share one procedure, until that procedure closes its batch or the batch is full. */
@@ -93,7 +101,7 @@ export class Requests {
     return (options, encode) => {
       const admitted = this.#admit(options, encode);
       if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
-      if (batch === undefined || !hasRoom(batch, admitted.right)) {
+      if (batch === undefined || !hasRoom(batch, this.#maxBatchBytes - admitted.right.length)) {
         batch = { ticket: this.newTicket(), requests: new Set(), bytes: 0, phase: "open", wait: "next turn" };
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
@@ -104,6 +112,19 @@ export class Requests {
 
   newTicket(): Ticket {
     return ++this.#lastTicket;
+  }
+
+  tick(): void {
+    this.#ticks++;
+  }
+
+  /**
+   * Refuses the late requests of a batch, if others are queued behind it. Under a lasting overload, every request would
+   * otherwise leave just before its deadline, and none would succeed.
+   */
+  shedLate({ requests, wait }: Batch): void {
+    if (wait !== "proposals sendable" || this.#queues.get(wait)?.size === 1) return;
+    for (const request of requests) if (this.#ticks > request.lateAt) request.finish(failure("Overloaded"));
   }
 
   /** Call once in each turn. */
@@ -166,7 +187,8 @@ export class Requests {
         deadline.remove(request);
         resolve(this.#complete(outcome, batch.phase));
       };
-      const request: Request = { data, finish };
+      const lateAt = this.#ticks + Math.ceil(LATE_SHARE * deadline.limits.timeoutMs / this.#settings.tickMs);
+      const request: Request = { data, lateAt, finish };
       deadline.add(request);
       batch.requests.add(request);
       batch.bytes += data.length;
@@ -185,8 +207,8 @@ export class Requests {
 }
 
 /** A batch whose requests have all ended has no procedure any more. */
-function hasRoom({ bytes, phase, requests: { size } }: Batch, data: Bytes): boolean {
-  return phase === "open" && size > 0 && size < MAX_BATCH_REQUESTS && bytes + data.length <= MAX_BATCH_BYTES;
+function hasRoom({ bytes, phase, requests: { size } }: Batch, maxBytes: number): boolean {
+  return phase === "open" && size > 0 && size < MAX_BATCH_REQUESTS && bytes <= maxBytes;
 }
 
 export function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {

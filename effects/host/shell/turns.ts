@@ -129,6 +129,7 @@ export class Turns {
     switch (input.type) {
       case "Tick":
         this.driver.tick();
+        this.requests.tick();
         return this.forwarding?.sender.tick();
       case "Message":
         return this.#handleMessage(input.message, input.isOffer);

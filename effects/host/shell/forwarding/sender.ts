@@ -7,6 +7,7 @@ import {
   bytesOf,
   countUncertain,
   indexBeforeBatch,
+  isMember,
   MAX_WAITING,
   mustWait,
   type ProposeBatch,
@@ -24,11 +25,14 @@ import type { Network } from "../network.ts";
 import { append, isPending, outcomeOf, read, stateAt } from "../procedures.ts";
 import { type Batch, finishAll, type Procedure, type Request, type Requests } from "../requests.ts";
 
-const UNSUPPORTED: Outcome<never> = E.left({
-  type: "NotLeader",
-  message: "This node is not the leader, and cannot forward the request, because the leader runs without the option " +
-    "forward. Send the request to the leader, or start all nodes with that option.",
-});
+const REFUSALS: Readonly<Record<"Unsupported" | "Removed", Outcome<never>>> = {
+  Unsupported: E.left({
+    type: "NotLeader",
+    message:
+      "The leader runs without the option forward. Send the request to the leader, or give all nodes that option.",
+  }),
+  Removed: E.left({ type: "NotLeader", message: "This node has been removed. Send the request to a member." }),
+};
 const UNCERTAIN: Outcome<never> = E.left({
   type: "Unknown",
   message:
@@ -67,7 +71,7 @@ export class ForwardingSender {
   readonly #network: Network;
   /** Not from the host's `random`, whose seed would give a restarted node the same id. */
   readonly #id: string = randomName(systemRandom, 12);
-  readonly #terms = { offered: 0, ended: 0 };
+  readonly #learned = { offeredTerm: 0, endedTerm: 0, wasMember: false };
   #lastNumber = 0;
   // A node's batches are in this order: the appended ones, the unanswered one, the returned ones, and the new ones. The
   // first two kinds all have the same term.
@@ -90,8 +94,8 @@ export class ForwardingSender {
 
   *read(batch: Batch): Procedure<unknown> {
     while (true) {
-      const route = routeOf(this.#driver.node, this.#terms);
-      if (route === "Unsupported") return UNSUPPORTED;
+      const route = routeOf(this.#driver.node, this.#learned);
+      if (route === "Unsupported" || route === "Removed") return REFUSALS[route];
       if (route === "Local") {
         batch.ticket = this.#requests.newTicket(); // the reducer answers each ticket once (rule 8)
         const state = yield* read(this.#driver, batch);
@@ -114,7 +118,7 @@ export class ForwardingSender {
 
   /** The leader of the node's current term has offered forwarding. */
   offered(): void {
-    this.#terms.offered = this.#driver.node.term;
+    this.#learned.offeredTerm = this.#driver.node.term;
   }
 
   receive(response: ProposeBatchResponse | ReadBatchResponse): void {
@@ -132,7 +136,7 @@ export class ForwardingSender {
       return this.#settleAppended(seen);
     }
     this.#return([batch]);
-    if (response.answer === "NotLeader") this.#terms.ended = term;
+    if (response.answer === "NotLeader") this.#learned.endedTerm = term;
     else finishAll(batch, failure("Overloaded"));
   }
 
@@ -144,6 +148,7 @@ export class ForwardingSender {
 
   /** Call once in each turn, before the new requests start. */
   advance(): void {
+    this.#learned.wasMember ||= isMember(this.#driver.node, this.#driver.node.id);
     this.#settleAppended(this.#driver.results);
     if (!isWanted(this.#proposing)) this.#proposing = null;
     else this.#watch(this.#proposing);
@@ -153,12 +158,16 @@ export class ForwardingSender {
   /** Appends, sends or fails the batch. Returns false if it must wait. */
   #submit(batch: Batch): boolean {
     const { node, writes } = this.#driver;
-    const route = routeOf(node, this.#terms);
-    if (route === "Unsupported") finishAll(batch, UNSUPPORTED);
-    if (route === "Unsupported" || batch.requests.size === 0) return true;
+    const route = routeOf(node, this.#learned);
+    if (route === "Unsupported" || route === "Removed") {
+      finishAll(batch, REFUSALS[route]);
+      return true;
+    }
     const hasUnsettled = this.#proposing !== null || (this.#appended[0]?.term ?? node.term) !== node.term;
     if (route === "Wait" || hasUnsettled || mustWait(node, writes.isWriting)) return false;
+    if (route !== "Local") this.#requests.shedLate(batch);
     const requests = [...batch.requests];
+    if (requests.length === 0) return true;
     batch.phase = "submitted";
     if (route === "Local") {
       const appended = append(this.#driver, this.#requests.newTicket(), requests.map(({ data }) => proposal(data)));
@@ -223,7 +232,7 @@ export class ForwardingSender {
   }
 
   #isCurrent({ term, to }: BatchHeader): boolean {
-    return this.#driver.node.term === term && routeOf(this.#driver.node, this.#terms) === to;
+    return this.#driver.node.term === term && routeOf(this.#driver.node, this.#learned) === to;
   }
 
   #start<Message extends ProposeBatch | ReadBatch>(batch: Batch, message: Message): Unanswered<Message> {

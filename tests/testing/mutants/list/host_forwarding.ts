@@ -121,8 +121,8 @@ export const HOST_FORWARDING: readonly Mutant[] = [
     name: "forward-sends-without-offer",
     description: "A sender forwards to a leader that has not offered it, which may not know the message.",
     file: "core/host/forwarding.ts",
-    find: 'if (node.term !== offered) return "Unsupported";',
-    replace: "",
+    find: "node.term === offeredTerm",
+    replace: "true",
     ...caughtBy("forward, rule 9:", TESTS),
   },
   {
