@@ -54,6 +54,15 @@ export interface FailedOffer {
   readonly stateBytes: number;
 }
 
+/**
+ * Counts the failures that precede a new one. An accepted offer begins a new series: its connection has broken, and the
+ * member only seems to lack room because it has stored a part of the snapshot. With a custom transport every offer counts
+ * as accepted, so the member's own report overrides that.
+ */
+export function failuresBefore(last: FailedOffer | undefined, wasAccepted: boolean, member: RoomReport): number {
+  return last === undefined || (wasAccepted && !member.waitsForRoom) ? 0 : last.earlierFailures + 1;
+}
+
 /** Whether to neither make nor offer a snapshot for a member. The pause ends early if the snapshot may fit now. */
 export function pausesOffers(failed: FailedOffer, member: RoomReport, stateBytes: number, now: number): boolean {
   if (failed.isStream && now < failed.at + NO_ROOM_DELAY_MS) return true;

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import {
   type FailedOffer,
+  failuresBefore,
   isStranded,
   type MemberProgress,
   pausesOffers,
@@ -65,4 +66,13 @@ Deno.test("offers pause only while the snapshot still cannot fit, or after a str
       JSON.stringify(changes),
     );
   }
+});
+
+Deno.test("an accepted offer begins a new series of failures, unless the member says that it lacks room", () => {
+  const last = { at: 100, earlierFailures: 3, size: 5_000, isStream: false, stateBytes: 5_000 };
+  const [silent, waiting] = [false, true].map((waitsForRoom) => ({ space: volume(5_000), waitsForRoom }));
+  assertEquals(failuresBefore(undefined, false, waiting), 0);
+  assertEquals(failuresBefore(last, false, silent), 4);
+  assertEquals(failuresBefore(last, true, silent), 0);
+  assertEquals(failuresBefore(last, true, waiting), 4);
 });

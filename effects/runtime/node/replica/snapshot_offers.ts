@@ -1,6 +1,12 @@
 // Remembers how the peers have answered this leader's snapshots, and reports what `core/disk/offers.ts` concludes.
 import { positionOf } from "../../../../core/configuration.ts";
-import { type FailedOffer, isStranded, pausesOffers, type RoomReport } from "../../../../core/disk/offers.ts";
+import {
+  type FailedOffer,
+  failuresBefore,
+  isStranded,
+  pausesOffers,
+  type RoomReport,
+} from "../../../../core/disk/offers.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
@@ -41,7 +47,8 @@ export class SnapshotOffers {
   /** Call when the transfer has ended. */
   ended(message: InstallSnapshot, sent: Pick<FailedOffer, "isStream" | "size">, hasArrived: boolean): void {
     const { clock, disk: { stateBytes } } = this.#parts;
-    const earlierFailures = (this.#offerTo(message.to)?.failed?.earlierFailures ?? -1) + 1;
+    const last = this.#offerTo(message.to)?.failed;
+    const earlierFailures = failuresBefore(last, !UNACCEPTED_OFFERS.has(message), this.#roomOf(message.to));
     const failed = { ...sent, at: clock.now(), earlierFailures, stateBytes };
     this.#offers.set(message.to, hasArrived ? { message, state: "arrived" } : { message, state: "failed", failed });
   }

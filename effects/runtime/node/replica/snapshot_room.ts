@@ -24,7 +24,14 @@ interface SnapshotRoomParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "awaitedIndex" | "corruption" | "dequeued" | "failedLoad" | "index" | "isRestoring" | "suspendUntilSnapshot"
+    | "awaitedIndex"
+    | "backlogBytes"
+    | "corruption"
+    | "dequeued"
+    | "failedLoad"
+    | "index"
+    | "isRestoring"
+    | "suspendUntilSnapshot"
   >;
   readonly disk: DiskWatch;
   /** Runs `work` between batches, and stops the node if it fails. */
@@ -56,7 +63,7 @@ export class SnapshotRoom {
     this.#parts = parts;
   }
 
-  /** Whether to ask for neither entries nor a snapshot. */
+  /** Whether to ask for no snapshot. */
   get isWaiting(): boolean {
     return this.isLacking && this.#parts.clock.now() < this.#retryAt;
   }
@@ -91,7 +98,7 @@ export class SnapshotRoom {
     const missingBytes = wanted === null ? 0 : this.#missingBytes(wanted, this.#failedLoad);
     this.isLacking = isSuspended && missingBytes > 0;
     this.#isDeclining = !isSuspended && missingBytes > 0;
-    disk.waitsForSnapshotRoom = this.isWaiting;
+    disk.waitsForSnapshotRoom = this.isWaiting && !this.#keepsLogging;
     if (wanted === null || missingBytes === 0) return;
     // A usable state is deleted only for a snapshot that is on offer.
     if (!isSuspended || !this.#makeRoom(null, wanted.index, missingBytes)) this.#reportNeed(wanted);
@@ -103,6 +110,12 @@ export class SnapshotRoom {
     this.#loggedNeed = "";
     this.#retries = 0;
     this.#oldState = "kept";
+  }
+
+  /** The quorum may need a node whose repair was declined. It holds its entries in memory, so their size is limited. */
+  get #keepsLogging(): boolean {
+    const { applier, settings } = this.#parts;
+    return applier.awaitedIndex === 0 && this.#failedLoad === null && applier.backlogBytes <= settings.maxBacklogBytes;
   }
 
   #noteFailedLoad(): void {

@@ -19,6 +19,16 @@ const CAPACITY = 2 * MIB;
 /** RaftKV's database over its snapshot for values of 20 bytes to 10 kB, and a ratio that no estimate allows for. */
 const RATIOS = [1.85, 1.32, 1.12, 1.2, 1.39, 1.97, 1.66, 1.05, 4];
 
+function padded({ command, reply }: PagedCounter["codec"], bytes: number): PagedCounter["codec"] {
+  const encode = (by: number): Uint8Array => {
+    const encoded = command.encode(by);
+    const data = new Uint8Array(encoded.length + bytes);
+    data.set(encoded);
+    return data;
+  };
+  return { command: { encode, decode: (data) => command.decode(data.subarray(0, -bytes)) }, reply };
+}
+
 /** Three nodes, of which only node 3 has a small volume. */
 class Outage {
   readonly cluster: Cluster;
@@ -33,6 +43,9 @@ class Outage {
   value = 0;
   /** How long a node takes to load one chunk of a snapshot. */
   chunkMs = 5;
+  maxBacklogBytes = 64 * MIB;
+  /** The zeros that follow each encoded command. */
+  paddingBytes = 0;
 
   constructor(fullShare: number, ratio: number, isDiscardable: boolean, seed = 1) {
     const stateBytes = Math.floor(fullShare * CAPACITY);
@@ -65,10 +78,12 @@ class Outage {
       stored,
       () => wait(this.chunkMs, clock),
     );
+    if (this.paddingBytes > 0) Object.assign(stateMachine, { codec: padded(stateMachine.codec, this.paddingBytes) });
     const logger = { ...silentLogger, log: (_: string, line: string) => void (id === 3 && (this.log += `${line}\n`)) };
     if (id === 3) Object.assign(this, { log: "", hasStopped: false });
     const storage = this.storage(id);
-    const node = await this.cluster.start(id, { storage, stateMachine, logger, compaction: { keep: 0 } });
+    const settings = { storage, stateMachine, logger, compaction: { keep: 0 }, maxBacklogBytes: this.maxBacklogBytes };
+    const node = await this.cluster.start(id, settings);
     if (id === 3) void node.stopped.then(() => this.hasStopped = true);
   }
 
@@ -277,6 +292,51 @@ Deno.test("a follower whose repair does not fit asks for room, and rarely for an
   assertEquals(offers, 1);
   outage.grantRequest();
   assert(await outage.catchesUp(), outage.log);
+});
+
+Deno.test("a follower whose repair does not fit still completes the quorum, until its backlog is full", async () => {
+  await using outage = new Outage(4, 1, true);
+  const { cluster } = outage;
+  Object.assign(outage, { maxBacklogBytes: 2 * MIB, paddingBytes: MIB / 8 });
+  outage.disks[3].resize(16 * MIB);
+  await outage.begin([]);
+  assert(await outage.catchesUp(), outage.log);
+  await cluster.waitFor(cluster.node(3).repairFrom!(1));
+  await cluster.clock.advance(2_000);
+  assertMatch(outage.log, /no room for a snapshot/);
+  await cluster.stop(2);
+  let writes = 0;
+  while (writes < 24 && E.isRight(await cluster.waitFor(cluster.node(1).propose(0, { timeoutMs: 2_000 })))) {
+    writes++;
+    await cluster.clock.advance(200);
+  }
+  assertGreater(writes, 12);
+  assertLess(writes, 24);
+  outage.grantRequest();
+  assert(await cluster.clock.runUntil(() => outage.machines[3].restores > 0, 15_000), outage.log);
+});
+
+// The part that the follower has stored lowers its free space, so the leader's estimate says that it lacks room.
+Deno.test("the pause after a broken transfer does not grow while the follower accepts the snapshot", async () => {
+  await using outage = new Outage(0.4, 1, false);
+  const { cluster: { clock, network }, layout } = outage;
+  let [chunkAt, isBroken] = [0, false];
+  network.setFilter((_from, _to, { type }) => {
+    if (type === "SnapshotChunk") chunkAt = clock.now();
+    return type !== "SnapshotChunk" || !isBroken;
+  });
+  network.set({ snapshotBytesPerMs: layout.snapshotBytes / 60_000 });
+  await outage.begin();
+  await clock.advance(30_000);
+  const failures = (): number => outage.cluster.node(1).status().counters.snapshotsFailed;
+  for (let count = 1; count <= 4; count++) {
+    isBroken = true;
+    assert(await clock.runUntil(() => failures() === count, 60_000), `${failures()} transfers have failed`);
+    isBroken = false;
+    const failedAt = clock.now();
+    assert(await clock.runUntil(() => chunkAt > failedAt, 500), `no offer follows failure ${count}`);
+    await clock.advance(100);
+  }
 });
 
 // Over TCP, each offer of a snapshot opens a connection, so the leader rarely has a report from the latest one.
