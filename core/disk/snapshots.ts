@@ -108,8 +108,9 @@ export function neededFreeBytes(
  */
 export function neededToStart(disk: Volume, failed: FailedLoad): number {
   const unreadBytes = (failed.size - failed.readBytes) * Math.max(COPY_FACTOR, extrapolatedFactor(failed));
-  // The state machine may have buffered a part of what it has read.
-  return MARGIN * (failed.writtenBytes + unreadBytes) + Math.min(failed.size, BUFFERED_BYTES) + disk.reserveBytes;
+  // The state machine may have buffered a part of what it has read, which also grows once it is written.
+  const bufferedBytes = COPY_FACTOR * Math.min(failed.size, BUFFERED_BYTES);
+  return MARGIN * (failed.writtenBytes + unreadBytes) + bufferedBytes + disk.reserveBytes;
 }
 
 function extrapolatedFactor({ readBytes, writtenBytes }: FailedLoad): number {

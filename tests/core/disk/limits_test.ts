@@ -1,5 +1,5 @@
 // Both sides of every limit on commands, entries and snapshots.
-import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { needsOwnEntry, NO_ROOM_HISTORY, requestLimits, withMeasurement } from "../../../core/disk/allowance.ts";
 import { roomToFlush, roomToRewrite } from "../../../core/disk/flush.ts";
@@ -187,11 +187,16 @@ Deno.test("after a failed start, the unread part of a snapshot counts two to fou
   const rows = [[0, 0, 2_000], [100, 100, 1_900], [100, 300, 3_000], [100, 900, 4_500], [1_000, 1_200, 1_200]];
   for (const [readBytes, writtenBytes, stateBytes] of rows) {
     const needed = neededToStart(volume(0), { size: 1_000, readBytes, writtenBytes, insufficientBytes: writtenBytes });
-    assertEquals(needed, 1.1 * stateBytes + 1_000 + volume(0).reserveBytes, `${readBytes}, ${writtenBytes}`);
+    assertEquals(needed, 1.1 * stateBytes + 2_000 + volume(0).reserveBytes, `${readBytes}, ${writtenBytes}`);
   }
   const size = 1 << 30;
   const complete = { size, readBytes: size, writtenBytes: 0, insufficientBytes: 0 };
-  assertEquals(neededToStart(volume(0), complete), (4 << 20) + volume(0).reserveBytes);
+  assertEquals(neededToStart(volume(0), complete), (8 << 20) + volume(0).reserveBytes);
+});
+
+Deno.test("after a failed start, the request covers a state that was still buffered", () => {
+  const failed = { size: 3_000_000, readBytes: 3_000_000, writtenBytes: 500_000, insufficientBytes: 500_000 };
+  assertGreater(neededToStart(volume(0), failed), 2 * failed.size);
 });
 
 Deno.test("a volume at a quota counts as empty only if its free space hides the quota", () => {
