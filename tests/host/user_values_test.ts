@@ -32,6 +32,7 @@ Deno.test("startHost: a snapshot that is not bytes stops the host, and all data 
     number: (text) => text.length,
     nothing: () => {},
     object: (text) => ({ text }),
+    "object with a length": (text) => ({ text, length: 0 }),
     promise: (text) => Promise.resolve(utf8(text)),
     DataView: (text) => new DataView(utf8(text).buffer),
     "array of strings": (text) => ["text", text],

@@ -41,8 +41,8 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   if (typeof encoded !== "object" || encoded === null) return null;
   const isBuffer = Object.prototype.toString.call(encoded).endsWith("ArrayBuffer]");
   if (isBuffer) return new Uint8Array(encoded as ArrayBuffer).slice();
-  if (!(Symbol.iterator in encoded || "length" in encoded)) return null;
   const numbers = Array.from(encoded as ArrayLike<number>);
+  if (numbers.length === 0 && !(Symbol.iterator in encoded)) return null; // any object converts to an empty array
   const data = new Uint8Array(numbers);
   const isExact = [data, new Int8Array(data.buffer)].some((view) => view.every((byte, i) => byte === numbers[i]));
   return isExact ? data : null;
