@@ -42,7 +42,8 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   const isBuffer = Object.prototype.toString.call(encoded).endsWith("ArrayBuffer]");
   if (isBuffer) return new Uint8Array(encoded as ArrayBuffer).slice();
   const numbers = Array.from(encoded as ArrayLike<number>);
-  if (numbers.length === 0 && !(Symbol.iterator in encoded)) return null; // any object converts to an empty array
+  // Any object converts to an empty array.
+  if (numbers.length === 0 && !(Symbol.iterator in encoded) && Object.keys(encoded).join() !== "length") return null;
   const data = new Uint8Array(numbers);
   const isExact = [data, new Int8Array(data.buffer)].some((view) => view.every((byte, i) => byte === numbers[i]));
   return isExact ? data : null;
