@@ -21,7 +21,7 @@ import {
   isPeerType,
   type Kind,
   mayHaveReason,
-  MESSAGE_TYPES,
+  TYPE_NAMES,
   type Values,
 } from "../runtime/wire/message_table.ts";
 import { type Field, omissible, optional, required, type struct } from "./struct.ts";
@@ -73,7 +73,7 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>>
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {
   const peerMessage = t.recursion<PeerMessage, unknown>(
     "peer message",
-    () => unionOf<PeerMessage>(MESSAGE_TYPES.names.filter(isPeerType)),
+    () => unionOf<PeerMessage>(TYPE_NAMES.filter(isPeerType)),
   );
   const kinds = fieldsByKind(dialect, peerMessage);
   const unionOf = <M extends Message>(types: readonly M["type"][]): JsonCodec<M> =>
@@ -84,13 +84,13 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
       type: required(t.literal(type)),
       ...(isPeerType(type) ? HEADER : {}),
       ...Object.fromEntries(fields),
-      ...Object.fromEntries(flagsOf(type).names.map((name) => [name, omissible(t.boolean)])),
+      ...Object.fromEntries(flagsOf(type).flat().map((name) => [name, omissible(t.boolean)])),
       ...mayHaveReason(type) && { moveReason: omissible(t.string) },
       ...type === "Resign" && { among: omissible(ids) },
     });
   };
   return {
-    message: unionOf(MESSAGE_TYPES.names),
+    message: unionOf(TYPE_NAMES),
     position: kinds.position.codec,
     entries: kinds.entries.codec,
     configuration: kinds.configuration.codec,

@@ -19,7 +19,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { isInstance } from "./realm.ts";
+
+export { reasonOf } from "./reason.ts";
 
 /** A place in a file. */
 export interface Place {
@@ -100,12 +101,4 @@ function onLeft(error: unknown): Either<Problem, never> {
 export function orThrow<A>(result: Either<Problem, A>): A {
   if (E.isLeft(result)) throw result.left;
   return result.right;
-}
-
-/** The message of a thrown value. */
-export function reasonOf(error: unknown): string {
-  if (isInstance(error, AggregateError) && error.message === "") {
-    return [...new Set(error.errors.map(reasonOf))].join("; ") || error.name;
-  }
-  return isInstance(error, Error) ? error.message : String(error);
 }

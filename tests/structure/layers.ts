@@ -22,6 +22,7 @@ const RUNTIME_LAYERS = [
   "own_fields.ts",
   "parts_of.ts",
   "realm.ts",
+  "reason.ts",
   "problem.ts",
   "version.ts",
   "words.ts",

@@ -9,7 +9,7 @@ import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "..
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
-import { reasonOf } from "../../runtime/problem.ts";
+import { reasonOf } from "../../runtime/reason.ts";
 import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
 import type { Driver, Result } from "./driver.ts";

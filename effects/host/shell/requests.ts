@@ -9,7 +9,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { MAX_WAITING } from "../../../core/host/forwarding.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { hasMethod } from "../../runtime/options/guards.ts";
-import { reasonOf } from "../../runtime/problem.ts";
+import { reasonOf } from "../../runtime/reason.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
 import { Deadline, type Limits } from "./deadlines.ts";

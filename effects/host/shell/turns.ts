@@ -9,7 +9,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Cancel } from "../../runtime/clock/clock.ts";
-import { reasonOf } from "../../runtime/problem.ts";
+import { reasonOf } from "../../runtime/reason.ts";
 import type { HostLeader } from "./api.ts";
 import { Driver } from "./driver.ts";
 import { ForwardingLeader } from "./forwarding/leader.ts";

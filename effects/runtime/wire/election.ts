@@ -56,7 +56,8 @@ const EARLY: Codec<Option<NonNullable<ElectionState["early"]>>> = option(
 );
 
 /** The state has its first two flags in another order than `OwnStatus`. */
-const STATUS_FLAGS: typeof FLAGS.OwnStatus = flags(["connected", "waivesLease"], FLAGS.OwnStatus.names.slice(2));
+const STATUS_FLAGS = flags(["connected", "waivesLease"], FLAGS.OwnStatus[1]);
+const PEER_FLAGS = flags(...FLAGS.PeerStatus);
 
 const WITH_FLAGS: Codec<ElectionState> = {
   write: (writer, election) => {
@@ -64,7 +65,7 @@ const WITH_FLAGS: Codec<ElectionState> = {
     const { early, peers, status } = election;
     writer.u8(WITH_CONNECTIONS);
     WITH_PROBATION.write(writer, election);
-    for (const peer of peers) FLAGS.PeerStatus.write(writer, peer);
+    for (const peer of peers) PEER_FLAGS.write(writer, peer);
     STATUS_FLAGS.write(writer, status);
     EARLY.write(writer, O.fromNullable(early));
   },
@@ -72,7 +73,7 @@ const WITH_FLAGS: Codec<ElectionState> = {
     if (reader.peek() !== WITH_CONNECTIONS) return WITH_PROBATION.read(reader);
     reader.u8();
     const election = WITH_PROBATION.read(reader);
-    const peers = election.peers.map((peer) => ({ ...peer, ...FLAGS.PeerStatus.read(reader) }));
+    const peers = election.peers.map((peer) => ({ ...peer, ...PEER_FLAGS.read(reader) }));
     const status = { ...election.status, ...STATUS_FLAGS.read(reader) };
     const early = EARLY.read(reader);
     return { ...election, peers, status, ...O.isSome(early) && { early: early.value } };
@@ -80,7 +81,7 @@ const WITH_FLAGS: Codec<ElectionState> = {
 };
 
 function hasConnections({ early, peers, status }: ElectionState): boolean {
-  return early !== undefined || STATUS_FLAGS.isUsedBy(status) || peers.some(FLAGS.PeerStatus.isUsedBy);
+  return early !== undefined || STATUS_FLAGS.isUsedBy(status) || peers.some(PEER_FLAGS.isUsedBy);
 }
 
 /** Announces `shortPromise`, which format 1.7 added. */

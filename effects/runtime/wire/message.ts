@@ -13,7 +13,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Header, HostMessage, Message, MessageType, PeerMessage, Tagged } from "../../../core/message.ts";
-import { BOOLEAN, BYTES, type Codec, FLOAT64, list, option, OPTIONAL_VARINT, VARINT } from "./codec.ts";
+import { BOOLEAN, BYTES, type Codec, flags, FLOAT64, list, option, OPTIONAL_VARINT, VARINT } from "./codec.ts";
 import { readConfChange, readConfiguration, writeConfChange, writeConfiguration } from "./configuration.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
 import { buildMessage, forEachField } from "./message_fields.ts";
@@ -32,6 +32,17 @@ import { decode, type Reader } from "./reader.ts";
 import { readSnapshot, writeSnapshot } from "./snapshot.ts";
 import type { WireError } from "./wire_error.ts";
 import type { Writer } from "./writer.ts";
+
+/** The codec of the flags of a message whose type is not known statically. */
+interface MessageFlags extends Codec<object> {
+  readonly names: readonly string[];
+  isUsedBy(message: object): boolean;
+}
+
+const FLAG_CODECS: Readonly<Record<string, MessageFlags>> = Object.fromEntries(
+  MESSAGE_TYPES.names.map((type) => [type, flags(...flagsOf(type))]),
+);
+const HEARTBEAT_FLAGS = flags(...FLAGS.Heartbeat);
 
 const APPEND = MESSAGE_TYPES.code("Append");
 const APPEND_RESPONSE = MESSAGE_TYPES.code("AppendResponse");
@@ -77,7 +88,7 @@ export function writeMessage(writer: Writer, message: Message): void {
       writeHeader(writer, isFlagged ? HEARTBEAT + FLAGGED : HEARTBEAT, message);
       writer.varint(message.commit);
       writeOptionalNumber(writer, message.read);
-      if (isFlagged) FLAGS.Heartbeat.write(writer, message);
+      if (isFlagged) HEARTBEAT_FLAGS.write(writer, message);
       return;
     }
     case "HeartbeatResponse":
@@ -112,7 +123,7 @@ export function writeMessage(writer: Writer, message: Message): void {
     writer.u8(RESTRICTED);
     IDS.write(writer, message.among);
   }
-  const flags = flagsOf(message.type);
+  const flags = FLAG_CODECS[message.type];
   const isFlagged = flags.isUsedBy(message);
   const tag = MESSAGE_TYPES.code(message.type) + (isFlagged ? FLAGGED : 0);
   if ("from" in message) writeHeader(writer, tag, message);
@@ -167,7 +178,7 @@ export function readPeerMessage(reader: Reader): PeerMessage {
     case HEARTBEAT + FLAGGED: {
       const commit = reader.varint();
       const read = readOptionalNumber(reader);
-      const flags = FLAGS.Heartbeat.read(reader);
+      const flags = HEARTBEAT_FLAGS.read(reader);
       if (flags.waivesLease === undefined && flags.leaseEndsOnDisconnect === undefined) {
         throw missingFlags(reader, "Heartbeat");
       }
@@ -208,13 +219,13 @@ function readHostMessage(reader: Reader): HostMessage {
 
 function typeOf(tag: number): MessageType | undefined {
   const type = MESSAGE_TYPES.name(tag % FLAGGED);
-  return type !== undefined && tag >= FLAGGED && flagsOf(type).names.length === 0 ? undefined : type;
+  return type !== undefined && tag >= FLAGGED && FLAG_CODECS[type].names.length === 0 ? undefined : type;
 }
 
 function readFields<M extends Message>(reader: Reader, tag: number, start: Tagged<MessageType> & Partial<Header>): M {
   const message = buildMessage<M>(start, (kind) => CODECS[kind].read(reader));
   if (tag < FLAGGED) return message;
-  const flags = flagsOf(start.type).read(reader);
+  const flags = FLAG_CODECS[start.type].read(reader);
   if (Object.keys(flags).length === 0) throw missingFlags(reader, start.type);
   return Object.assign(message, flags);
 }

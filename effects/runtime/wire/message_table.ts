@@ -10,7 +10,6 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId, Proposal } from "../../../core/entry.ts";
 import type { Header, HostMessage, IgnoreReason, Message, MessageType, PeerMessage } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { type Codec, flags, type FlagsCodec } from "./codec.ts";
 import { Enumeration } from "./enumeration.ts";
 
 /** The value type of each field kind. */
@@ -49,7 +48,7 @@ type FieldsOf<M, Known extends PropertyKey = never> = {
 };
 
 /** Peer message tags start at 1 and host message tags at 64. Tags must be below 128, and never be reused. */
-export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message type", {
+export const MESSAGE_TYPES: Enumeration<MessageType> = /* @__PURE__ */ new Enumeration("message type", {
   Append: 1,
   AppendResponse: 2,
   RequestVote: 5,
@@ -95,13 +94,16 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
   Resign: 91,
 });
 
-export const IGNORE_REASONS: Enumeration<IgnoreReason> = new Enumeration("reason for ignoring a message", {
-  PeerRefused: 0,
-  PeerUnconfirmed: 1,
-  Backlog: 2,
-  Unexpected: 3,
-  DiskFull: 4,
-});
+export const IGNORE_REASONS: Enumeration<IgnoreReason> = /* @__PURE__ */ new Enumeration(
+  "reason for ignoring a message",
+  {
+    PeerRefused: 0,
+    PeerUnconfirmed: 1,
+    Backlog: 2,
+    Unexpected: 3,
+    DiskFull: 4,
+  },
+);
 
 /** The non-header fields of each peer message. */
 export const PEER_FIELDS: {
@@ -159,33 +161,31 @@ export const HOST_FIELDS: {
 
 const FIELDS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_FIELDS, ...HOST_FIELDS };
 
+/** Every message type. With this instead of `MESSAGE_TYPES`, a bundle leaves out the binary format's enumerations. */
+export const TYPE_NAMES: readonly MessageType[] = Object.keys(FIELDS) as readonly MessageType[];
+
 /** The non-header fields of a message type with their kinds, in encoding order. */
 export function fieldsOf(type: MessageType): Readonly<Record<string, Kind>> {
   return FIELDS[type];
 }
 
+/** The flags that every flagged message encodes, and those that were added later. Add a new one to the end of `later`. */
+export type FlagNames<Name extends string> = readonly [original: readonly Name[], later: readonly Name[]];
+
 /** The optional booleans of each message that has any. A message without them is encoded as if they did not exist. */
 export const FLAGS: {
-  readonly [M in Message as [FlagsOf<M>] extends [never] ? never : M["type"]]: FlagsCodec<FlagsOf<M> & string>;
+  readonly [M in Message as [FlagsOf<M>] extends [never] ? never : M["type"]]: FlagNames<FlagsOf<M> & string>;
 } = {
-  Heartbeat: flags(["waivesLease"], ["leaseEndsOnDisconnect"]),
-  PromiseInherited: flags(["exact"]),
-  OwnStatus: flags(["waivesLease", "connected"], ["leaseEndsOnDisconnect", "hasLongTimeout"]),
-  PeerStatus: flags(["connected"]),
+  Heartbeat: [["waivesLease"], ["leaseEndsOnDisconnect"]],
+  PromiseInherited: [["exact"], []],
+  OwnStatus: [["waivesLease", "connected"], ["leaseEndsOnDisconnect", "hasLongTimeout"]],
+  PeerStatus: [["connected"], []],
 };
 
-/** The codec of the flags of a message whose type is not known statically. */
-interface MessageFlags extends Codec<object> {
-  readonly names: readonly string[];
-  isUsedBy(message: object): boolean;
-}
-
-const NO_FLAGS: MessageFlags = flags([]);
-
-/** The optional booleans of a message type. */
-export function flagsOf(type: MessageType): MessageFlags {
-  const byType: Partial<Record<MessageType, MessageFlags>> = FLAGS;
-  return byType[type] ?? NO_FLAGS;
+/** The optional booleans of a message type that is not known statically. */
+export function flagsOf(type: MessageType): FlagNames<string> {
+  const byType: Partial<Record<MessageType, FlagNames<string>>> = FLAGS;
+  return byType[type] ?? [[], []];
 }
 
 /** Whether messages of this type have the optional string `moveReason`. */

@@ -13,7 +13,7 @@ export type Part = { readonly message: PeerMessage } | { readonly opaque: unknow
 const FIELDS: ReadonlyMap<unknown, { readonly required: readonly string[]; readonly all: readonly string[] }> = new Map(
   MESSAGE_TYPES.names.filter(isPeerType).map((type) => {
     const required = ["type", "term", ...Object.keys(fieldsOf(type))];
-    return [type, { required, all: [...required, "from", "to", ...flagsOf(type).names] }];
+    return [type, { required, all: [...required, "from", "to", ...flagsOf(type).flat()] }];
   }),
 );
 

@@ -143,7 +143,7 @@ export class EventPacker {
     if (address === null) return null;
     this.#address.set(this.#length, address);
     const kind: unknown[] = ["stored", message.type];
-    for (const name of flagsOf(message.type).names) kind.push(Reflect.get(message, name));
+    for (const names of flagsOf(message.type)) for (const name of names) kind.push(Reflect.get(message, name));
     if (!("from" in message)) return kind;
     this.#term.set(this.#length, message.term);
     kind.push(message.from, message.to);
