@@ -13,6 +13,7 @@ const SIDES: Readonly<Record<Exclude<Cause["type"], "recorded">, readonly [strin
   clock: ["with one clock", "with another"],
   random: ["with some random numbers", "with others"],
   outside: ["in one run", "in another"],
+  decode: ["at first", "after other snapshots have been decoded"],
   snapshot: ["without a snapshot", "after a restore"],
   stop: ["", ""],
 };
@@ -22,12 +23,11 @@ const VIEW_ADVICE = "If this part of the state may differ, such as a cache, leav
 export function errorOf(subject: Subject, fault: Fault): Error {
   const { what } = fault;
   const isStateDifferent = what.type === "differs" && !what.difference.path.startsWith("reply");
+  const mayNeedView = isStateDifferent && fault.cause.type !== "recorded" && fault.cause.type !== "decode";
   const lines = [
     `The machine fails ${describePlace(subject, fault)}`,
     `  ${describeMismatch(fault)}`,
-    `Likely cause: ${describeCause(fault)}${
-      isStateDifferent && fault.cause.type !== "recorded" ? ` ${VIEW_ADVICE}` : ""
-    }`,
+    `Likely cause: ${describeCause(fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
   ];
   return new Error(lines.join("\n"), what.type === "differs" ? {} : { cause: what.error });
 }
@@ -72,6 +72,9 @@ function describeCause({ cause, what }: Fault): string {
     case "outside":
       return "apply uses data outside the state, such as a counter, a cache, a shared constant that it updates, or a " +
         "clock or source of randomness that it has imported or saved. Keep that data in the state, or put it into the command.";
+    case "decode":
+      return "stateCodec.decode merges into or reuses live data, so a restored node may keep data that the snapshot " +
+        "does not have. Build a new state from the bytes alone, sharing nothing with initial or an earlier result.";
     case "snapshot":
       if (what.type === "differs" && what.difference.expected.startsWith(NULL_PROTOTYPE)) {
         return 'a snapshot loses the null prototype, so keys such as "constructor" seem to exist afterwards. Use a Map with a stateCodec, or a plain object with Object.hasOwn.';

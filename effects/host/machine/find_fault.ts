@@ -7,6 +7,7 @@ import {
   compareRecorded,
   type Mismatch,
   REFERENCE_SETTING,
+  runDecodes,
   runLateStarts,
   runReference,
   runRestored,
@@ -16,7 +17,7 @@ import {
 
 export type Cause =
   | { readonly type: "clock" | "random"; readonly functions: readonly string[] }
-  | { readonly type: "outside" | "snapshot" | "stop" }
+  | { readonly type: "outside" | "decode" | "snapshot" | "stop" }
   /** `rival` is another node's snapshot of the same state, if the two differ. */
   | { readonly type: "recorded"; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined };
 
@@ -33,6 +34,9 @@ const SEARCH_PARTS = 16;
 export function findFault(subject: Subject): { readonly trace: Trace; readonly fault: Fault | null } {
   const trace = runReference(subject, subject.history.commands.length);
   let fault = checkInitial(subject) ?? firstFault(subject, trace);
+  // Every copy starts from a decoded state, so data that `decode` shares looks like data that `apply` keeps outside.
+  const shared = fault?.cause.type === "outside" ? runDecodes(subject, trace) : null;
+  if (shared !== null) return { trace, fault: { ...shared, cause: { type: "decode" } } };
   // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
   while (fault !== null && fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
     const { matched, position } = fault;

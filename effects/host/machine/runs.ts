@@ -8,12 +8,14 @@ import { type Checkpoint, Copy, type Subject, UnreadableState } from "./copy.ts"
 import { type Difference, findDifference } from "./difference.ts";
 import type { Environment, Setting } from "./environment.ts";
 import type { RecordedSnapshot } from "./history.ts";
+import { Shapes } from "./shapes.ts";
 
 export const REFERENCE_SETTING: Setting = { clock: "early", random: "low" };
 
 /**
- * Comparing a growing state after each command would take quadratic time. So checkpoints, and replies that are objects,
- * may each cost this many captured values at first, and this many more for each command.
+ * Comparing a growing state after each command would take quadratic time. So regular checkpoints, those for a new
+ * shape of the state, and replies that are objects may each cost this many captured values at first, and this many more
+ * for each command.
  */
 const INITIAL_BUDGET = 100_000;
 const BUDGET_PER_COMMAND = 20;
@@ -42,12 +44,13 @@ export interface Mismatch {
     | { readonly type: "codecFails"; readonly error: unknown };
 }
 
-/** Runs the reference up to `end`. Without `isCheckpoint`, the budget chooses the checkpoints. */
+/** Runs the reference up to `end`. Without `isCheckpoint`, the budgets choose the checkpoints. */
 export function runReference(subject: Subject, end: number, isCheckpoint?: (position: number) => boolean): Trace {
   const copy = new Copy(subject, REFERENCE_SETTING);
   const replies = new Map<number, Capture>();
   const checkpoints = new Map<number, Checkpoint>();
-  let [stateCost, replyCost, matched] = [0, 0, 0];
+  const shapes = new Shapes();
+  let [stateCost, shapeCost, replyCost, matched] = [0, 0, 0, 0];
   const traceTo = (end: number, stop: Mismatch | null): Trace => ({
     replies,
     checkpoints,
@@ -73,12 +76,17 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
       }
     }
     const isRequired = position === end || subject.history.snapshots.has(position);
-    if (!(isRequired || (isCheckpoint?.(position) ?? stateCost <= budget))) continue;
+    const isRegular = isRequired || (isCheckpoint?.(position) ?? stateCost <= budget);
+    const hasNewShape = isCheckpoint === undefined && shapes.isNew(copy.replica.state);
+    if (!isRegular && !(hasNewShape && shapeCost <= budget)) continue;
     const seen = copy.look();
     const snapshot = tryCodec(() => copy.replica.save());
     if (E.isLeft(snapshot)) return traceTo(position - 1, { position, matched, what: snapshot.left });
     checkpoints.set(position, { seen, snapshot: snapshot.right });
-    stateCost += seen.size + snapshot.right.length / BYTES_PER_VALUE;
+    shapes.cover();
+    const cost = seen.size + snapshot.right.length / BYTES_PER_VALUE;
+    if (isRegular) stateCost += cost;
+    else shapeCost += cost;
     matched = position;
   }
   return traceTo(end, null);
@@ -142,6 +150,22 @@ export function runLateStarts(subject: Subject, trace: Trace, end: number): Mism
     until = position;
   }
   return first;
+}
+
+/**
+ * Restores one copy from the first snapshot, and then another from the last. The first copy differs from its checkpoint
+ * only if `decode` shares data between its results, because no command is applied.
+ */
+export function runDecodes(subject: Subject, { checkpoints }: Trace): Mismatch | null {
+  const [first, ...later] = checkpoints.values();
+  if (first === undefined) return null;
+  const what = compare(() => {
+    const [copy, other] = [new Copy(subject, REFERENCE_SETTING), new Copy(subject, REFERENCE_SETTING)];
+    copy.replica.restore(first.snapshot);
+    other.replica.restore((later.at(-1) ?? first).snapshot);
+    return copy.differenceFrom(first);
+  });
+  return what?.type === "differs" ? { position: 0, matched: 0, what } : null;
 }
 
 /** Compares the reference with the snapshots of real nodes. Returns the first one that differs. */

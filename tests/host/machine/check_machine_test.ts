@@ -134,6 +134,30 @@ landingTest("checkMachine finds the first faulty command between the checkpoints
   }
 });
 
+const BRIEF_VALUES: Readonly<Record<string, readonly [usual: unknown, brief: unknown]>> = {
+  "row of an object": [{}, { volume: 1 }],
+  "entry of a Map": [new Map(), new Map([["volume", 1]])],
+  "element of an array": [[], [1]],
+  "nested flag": [{ lock: { isHeld: false } }, { lock: { isHeld: true } }],
+  "optional field": [undefined, "owner"],
+};
+
+for (const [name, [usual, brief]] of Object.entries(BRIEF_VALUES)) {
+  landingTest(`checkMachine finds that a snapshot omits a short-lived ${name} beside a large table`, () => {
+    const machine = inPlace<{ jobs: Record<string, number>; session: object; omitted: unknown }>(
+      { jobs: {}, session: {}, omitted: usual },
+      (state, { key, n }) => {
+        state.jobs[key] = n;
+        state.session = { [key]: n }; // keys that keep changing must not use up the budget
+        state.omitted = n === 700 ? brief : usual;
+      },
+      jsonOf(({ jobs, session }) => ({ jobs, session }), (stored) => ({ ...stored, omitted: usual })),
+    );
+    const many = Array.from({ length: 800 }, (_, n): Command => ({ op: "put", key: `k${n}`, n }));
+    assertMatch(errorOf(machine, { commands: many }), /at commands\[700\], .*state\.omitted.*a snapshot loses/s);
+  });
+}
+
 landingTest("the work of checkMachine grows linearly, also if each reply is the whole state", () => {
   const [small, large] = [1_000, 4_000].map((count) => {
     let work = 0;

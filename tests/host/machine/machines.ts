@@ -114,6 +114,22 @@ export function linkedList(valueOf: (command: Command) => number): Machine {
   return inPlace({}, (list, command) => append(list, valueOf(command)), codec);
 }
 
+/** Its `decode` calls `prepare` with the initial `Map`, and then adds the snapshot's entries to that `Map`. */
+function withLiveMap(
+  prepare: (map: Map<string, number>) => void,
+  update: (map: Map<string, number>, command: Command) => Map<string, number>,
+): Machine {
+  const live = new Map<string, number>();
+  const stateCodec = jsonOf<Map<string, number>>((map) => [...map], (pairs) => {
+    prepare(live);
+    for (const [key, n] of pairs) live.set(key, n);
+    return live;
+  });
+  return { initial: live, apply: (map, command) => [update(map, command), null], stateCodec };
+}
+
+/** The option `view` would hide this fault, so the error must not suggest it. */
+const DECODE = /cause: stateCodec\.decode (?!.*view)/;
 const CLOCK = /cause: apply reads the clock/;
 const RANDOM = /cause: apply uses (Math|crypto)/;
 const OUTSIDE = /cause: apply uses data outside the state/;
@@ -195,6 +211,19 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
     const empty: number[] = [];
     return inPlace<Record<string, number[]>>({}, (lists, { key, n }) => (lists[key] ??= empty).push(n));
   }, OUTSIDE],
+  "has a decode that merges into live data": [
+    () => withLiveMap(() => {}, (map, { key, n }) => new Map(map).set(key, n)),
+    DECODE,
+    /state\.get\("k\d"\) is missing at first, and \d+ after/,
+  ],
+  "updates its state in place, and has a decode that merges into it": [
+    () => withLiveMap(() => {}, (map, { key, n }) => map.set(key, n)),
+    DECODE,
+  ],
+  "has a decode that refills the same Map each time": [
+    () => withLiveMap((map) => map.clear(), (map, { key, n }) => map.set(key, n)),
+    DECODE,
+  ],
   "has one object in two places": [
     () =>
       inPlace<any>({ byKey: {}, all: [] }, (state, { key, n }) => {
