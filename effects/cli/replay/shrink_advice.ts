@@ -80,6 +80,12 @@ export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): A
   const storage = states.some(({ state, type }) => type === "restart" || (type === "start" && state.term > 0))
     ? ` A node may have restarted with wrong data, so also ${CHECK_STORAGE}.`
     : "";
+  // The log shows only the damage. With `startHost`, that leaves the network and the storage.
+  if (mistake === undefined || isObjectionToPeer(mistake)) {
+    const text = "Next: your network may have altered a message. Make sure that it delivers " +
+      `each message unchanged, and then replay a new recording.${storage} If you do not use startHost, also ${hostTest} (${GUIDE}).`;
+    return { test, text };
+  }
   return { test, text: `Next: ${hostTest} (${GUIDE}).${sends}${storage}` };
 }
 
@@ -90,6 +96,10 @@ function whyNoRerun(mistake: Observation | undefined, lacksStart: boolean): stri
   if (input === "Tick" || OF_THE_TIMER.includes(mistake.kind)) {
     return "a test that feeds the log would repeat its ticks, whatever your timer does";
   }
-  if (input !== null && isPeerType(input)) return "the log shows the damage, but not the step that has caused it";
+  if (isObjectionToPeer(mistake)) return "the log shows the damage, but not the step that has caused it";
   return lacksStart ? `the log lacks the first start of node ${mistake.node}, which rerun needs` : null;
+}
+
+function isObjectionToPeer(mistake: Observation): boolean {
+  return mistake.kind === "objection" && isPeerType(mistake.input);
 }

@@ -111,7 +111,8 @@ function chooseTarget(logs: readonly Findings[]): Target {
     : ` Its other hints (${kinds.join(", ")}) prove no bug, and explain describes them.`;
   throw new NotFound(
     `There is nothing to shrink: replay finds no violation and no hint about the host.${others} ` +
-      `A log does not show every mistake, so test your storage with checkStorage, and a handwritten host with rerun and the whole log (${GUIDE}). ` +
+      `A log does not show every mistake, so test your storage with checkStorage, your state machine with checkMachine, ` +
+      `and a handwritten host with rerun and the whole log (${GUIDE}). ` +
       "To keep a property of your own, pass it with --check.",
   );
 }

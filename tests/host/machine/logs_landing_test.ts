@@ -195,3 +195,10 @@ Deno.test("replay does not blame the machine if a host applies an entry that is 
   log.push(`raftfold: applied 2 ${lastIndex} nothing`);
   assertEquals(right(checkLog(log)).violations.map(({ cause }) => cause), ["The log does not show one."]);
 });
+
+Deno.test("shrink names checkMachine if a log has nothing to shrink", async () => {
+  const logs = saved(new Map([["raft.log", (await record("ab")).join("\n")]]));
+  const { code, err } = await runCommand("shrink", logs, "--out", `${tempDirectory()}/small`);
+  assertEquals(code, 1);
+  assertMatch(err, /nothing to shrink.*checkStorage.*checkMachine/);
+});

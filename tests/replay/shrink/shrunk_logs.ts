@@ -29,6 +29,7 @@ export async function shrunk(files: Files, label: string, ...options: readonly s
   assertEquals(code, isFailing ? 0 : 1, `${label}: ${err}`);
   if (!isFailing) {
     assertStringIncludes(err, "so test your storage with checkStorage", label);
+    assertStringIncludes(err, "your state machine with checkMachine", label);
     return null;
   }
 

@@ -120,6 +120,8 @@ class Elections {
   readonly #logs = new Map<NodeId, EntryId>();
   /** The highest term of the messages that have reached each node. */
   readonly #seenTerms = new Map<NodeId, number>();
+  /** The nodes that any message of a peer has reached. */
+  readonly #reached = new Set<NodeId>();
 
   constructor(group: LogGroup) {
     this.#group = group;
@@ -152,6 +154,7 @@ class Elections {
       [voter.failed, voter.requestLine, candidacy.hasYielded] = [voter.failed + 1, line, false];
     }
     const message = "message" in happened ? happened.message : null;
+    if (message !== null && isFromPeer(message)) this.#reached.add(node);
     if (message !== null && isFromPeer(message) && !message.type.includes("PreVote")) {
       this.#seenTerms.set(node, Math.max(message.term, this.#seenTerms.get(node) ?? 0));
     }
@@ -172,6 +175,9 @@ class Elections {
       const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
       if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
       [this.#isLeading, this.#leaderTerm, this.outage] = [true, term, newOutage()];
+      for (const [id, candidacy] of ended.candidacies) {
+        if (id !== leader && this.#isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
+      }
     }
     const { candidacies } = this.outage;
     const message = messageOf(event);
@@ -187,6 +193,12 @@ class Elections {
     if ("message" in event.happened && term >= (candidacies.get(message.to)?.term ?? Infinity)) {
       candidacies.delete(message.to);
     }
+  }
+
+  /** Whether a recorded node campaigns without ever having heard from a peer, as with a wrong address. */
+  #isNeverReached({ counts, node }: Candidacy): boolean {
+    const isRecorded = counts.has("own RequestPreVoteResponse") || counts.has("own RequestVoteResponse");
+    return isRecorded && !this.#group.lossless && !this.#reached.has(node);
   }
 
   #takeCampaign(campaign: Campaign, line: number): void {
@@ -303,11 +315,14 @@ class Elections {
 
   diagnose(outage: Outage): readonly FoundHint[] {
     const group = this.#group;
-    // A node that is cut off campaigns in vain while the others work.
+    // A node that is cut off campaigns in vain while the others work. That is normal, unless no peer has ever
+    // reached it.
     const isLeaderless = ({ roundLines }: Candidacy): boolean =>
       Math.max(outage.leadingLine, outage.endLine > 0 ? 0 : this.#leaderActiveLine) < roundLines[0];
     const losing = [...outage.candidacies.values()]
-      .filter((one) => isLeaderless(one) && (isDefaultLog(group) || !group.played.has(one.node)))
+      .filter((one) =>
+        (isLeaderless(one) || this.#isNeverReached(one)) && (isDefaultLog(group) || !group.played.has(one.node))
+      )
       .sort((a, b) => b.rounds - a.rounds);
     // Late answers would otherwise look like missing ones, or like votes that are not counted.
     const late = losing.flatMap((candidacy) => this.#lateAnswers(candidacy)).slice(0, 1);
