@@ -177,6 +177,12 @@ export function avalanche(lane: number): number {
   return h ^ (h >>> 16);
 }
 
+/**
+ * The flags of `Heartbeat` that no hash covers. Released recordings have these flags and hashes without them, so that
+ * cannot change. Hash a new flag, but only if it is present, so that other heartbeats keep their hashes.
+ */
+export type UnhashedFlag = "waivesLease" | "leaseEndsOnDisconnect";
+
 /** Feeds the tag and the header of a message to `hasher`. */
 export function hashHeader(hasher: Hasher, kind: number, { from, to, term }: PeerMessage): void {
   hasher.word(kind);

@@ -5,11 +5,11 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
-import { Hasher, hashHeader, hashPosition } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "./hash.ts";
 import { PayloadStripper } from "./payload.ts";
 import { typeCode } from "../../runtime/wire/entry.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { type HasOnly, type HeaderName, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 
 /** The tag for messages that are hashed through their wire encoding. */
@@ -63,25 +63,31 @@ export class MessageKeys {
   #hash(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {
     switch (message.type) {
       case "Append":
+        message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
         hashHeader(hasher, APPEND, message);
         hashPosition(hasher, message.prev);
         hasher.number(message.commit);
         return hashEntryPositions(hasher, message.entries);
       case "AppendResponse":
+        message satisfies HasOnly<HeaderName | "index" | "hint">;
         hashHeader(hasher, APPEND_RESPONSE, message);
         hasher.number(message.index);
         return O.isSome(message.hint) ? hashPosition(hasher, message.hint.value) : hasher.boolean(false);
       case "Heartbeat":
+        message satisfies HasOnly<HeaderName | "commit" | "read" | UnhashedFlag>;
         hashHeader(hasher, HEARTBEAT, message);
         hasher.number(message.commit);
         return hasher.optional(message.read);
       case "HeartbeatResponse":
+        message satisfies HasOnly<HeaderName | "read">;
         hashHeader(hasher, HEARTBEAT_RESPONSE, message);
         return hasher.optional(message.read);
       case "InstallSnapshot":
+        message satisfies HasOnly<HeaderName | "snapshot">;
         hashHeader(hasher, INSTALL_SNAPSHOT, message);
         return hashPosition(hasher, message.snapshot);
       case "Persisted":
+        message satisfies HasOnly<"term" | "last" | "snapshot">;
         hasher.word(PERSISTED);
         hasher.number(self);
         hasher.number(message.term);

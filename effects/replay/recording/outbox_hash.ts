@@ -4,11 +4,12 @@ import type { Entry, Proposal } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Effect, Outbox, Persist } from "../../../core/outbox.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";
+import type { HasOnly, HeaderName } from "../../runtime/wire/message_table.ts";
 import { writeEffect } from "../../runtime/wire/outbox.ts";
 import { writeSnapshot } from "../../runtime/wire/snapshot.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { EntryHasher } from "./entry_hash.ts";
-import { Hasher, hashHeader, hashPosition } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 import { type Payloads, PayloadStripper } from "./payload.ts";
 
@@ -103,12 +104,14 @@ export class OutboxHash {
   #message(hasher: Hasher, message: PeerMessage | Persisted): void {
     switch (message.type) {
       case "Append":
+        message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
         hashHeader(hasher, APPEND, message);
         hashPosition(hasher, message.prev);
         hasher.number(message.commit);
         this.#run(hasher, message.entries);
         return;
       case "AppendResponse":
+        message satisfies HasOnly<HeaderName | "index" | "hint">;
         hashHeader(hasher, APPEND_RESPONSE, message);
         hasher.number(message.index);
         if (O.isNone(message.hint)) {
@@ -119,21 +122,25 @@ export class OutboxHash {
         }
         return;
       case "Heartbeat":
+        message satisfies HasOnly<HeaderName | "commit" | "read" | UnhashedFlag>;
         hashHeader(hasher, HEARTBEAT, message);
         hasher.number(message.commit);
         hasher.optional(message.read);
         return;
       case "HeartbeatResponse":
+        message satisfies HasOnly<HeaderName | "read">;
         hashHeader(hasher, HEARTBEAT_RESPONSE, message);
         hasher.optional(message.read);
         return;
       case "Persisted":
+        message satisfies HasOnly<"term" | "last" | "snapshot">;
         hasher.word(PERSISTED);
         hasher.number(message.term);
         hashPosition(hasher, message.last);
         hasher.optional(message.snapshot);
         return;
       case "ForwardedPropose":
+        message satisfies HasOnly<HeaderName | "entries">;
         hashHeader(hasher, FORWARDED_PROPOSE, message);
         this.#proposed(hasher, message.entries);
         return;

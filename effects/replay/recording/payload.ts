@@ -62,23 +62,29 @@ export function payloadHash(data: Bytes, hasher: Hasher = new Hasher()): Hash {
   return hasher.hash();
 }
 
+/** The kinds of fields that are lists of entries or proposals. */
+type EntryKind = { readonly [K in Kind]: Values[K] extends readonly Proposal[] ? K : never }[Kind];
+
+const ENTRY_KINDS: Readonly<Record<EntryKind, true>> = { entries: true, proposals: true };
+
 /** The types of messages that hold entries or proposals. */
 const TYPES_WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
-  MESSAGE_TYPES.names.filter((type) =>
-    Object.values(fieldsOf(type)).some((kind) => kind === "entries" || kind === "proposals")
-  ),
+  MESSAGE_TYPES.names.filter((type) => Object.values(fieldsOf(type)).some((kind) => kind in ENTRY_KINDS)),
 );
 
 /** Applies `change` to a message's entries or proposals. */
 function mapEntries(message: Message, change: <A extends Proposal>(entries: readonly A[]) => readonly A[]): Message {
   if (!TYPES_WITH_ENTRIES.has(message.type)) return message;
-  const changes: { readonly [K in Kind]?: (value: Values[K]) => Values[K] } = { entries: change, proposals: change };
+  const changes: { readonly [K in Kind]?: (value: Values[K]) => Values[K] } = {
+    entries: change,
+    proposals: change,
+  } satisfies Record<EntryKind, unknown>;
   return buildMessage(message, (kind, _, value) => changes[kind]?.(value) ?? value);
 }
 
 /** Replaces a message's payloads with placeholders that keep their hashes. */
 export function withHashes(message: Message): Message {
-  return "entries" in message && message.entries.length > 0 ? mapEntries(message, entriesWithHashes) : message;
+  return mapEntries(message, entriesWithHashes);
 }
 
 /** Like {@linkcode withHashes}, for entries or proposals. */

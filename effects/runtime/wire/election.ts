@@ -57,7 +57,7 @@ const EARLY: Codec<Option<NonNullable<ElectionState["early"]>>> = option(
 
 /** The state has its first two flags in another order than `OwnStatus`. */
 const STATUS_FLAGS = flags(["connected", "waivesLease"], FLAGS.OwnStatus[1]);
-const PEER_FLAGS = flags(...FLAGS.PeerStatus);
+const PEER_FLAGS = flags(FLAGS.PeerStatus[0], FLAGS.PeerStatus[1]);
 
 const WITH_FLAGS: Codec<ElectionState> = {
   write: (writer, election) => {

@@ -18,8 +18,13 @@ import { readConfChange, readConfiguration, writeConfChange, writeConfiguration 
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
 import { buildMessage, forEachField } from "./message_fields.ts";
 import {
+  type Extra,
+  extraOf,
+  type FlagName,
   FLAGS,
   flagsOf,
+  type HasOnly,
+  type HeaderName,
   IGNORE_REASONS,
   isPeerType,
   type Kind,
@@ -42,7 +47,7 @@ interface MessageFlags extends Codec<object> {
 const FLAG_CODECS: Readonly<Record<string, MessageFlags>> = Object.fromEntries(
   MESSAGE_TYPES.names.map((type) => [type, flags(...flagsOf(type))]),
 );
-const HEARTBEAT_FLAGS = flags(...FLAGS.Heartbeat);
+const HEARTBEAT_FLAGS = flags(FLAGS.Heartbeat[0], FLAGS.Heartbeat[1]);
 
 const APPEND = MESSAGE_TYPES.code("Append");
 const APPEND_RESPONSE = MESSAGE_TYPES.code("AppendResponse");
@@ -56,11 +61,8 @@ const APPLIED = MESSAGE_TYPES.code("Applied");
 /** Added to the tag of a message that has at least one of its flags. */
 const FLAGGED = 128;
 
-/** Precedes a message that has a `moveReason`. No message may have the tag 127. */
-const REASONED = 255;
-
-/** Precedes a `Resign` that has `among`. No message may have the tag 126. */
-const RESTRICTED = 254;
+/** The byte that precedes a message with each extra. With flags, the tags 126 and 127 would equal them, so are unused. */
+const PREFIXES: Readonly<Record<Extra, number>> = { moveReason: 255, among: 254 };
 
 const IDS = list(VARINT);
 
@@ -73,18 +75,21 @@ const IS_PEER_TAG: readonly boolean[] = Array.from({ length: 256 }, (_, tag) => 
 export function writeMessage(writer: Writer, message: Message): void {
   switch (message.type) {
     case "Append":
+      message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
       writeHeader(writer, APPEND, message);
       writeEntryId(writer, message.prev);
       writer.varint(message.commit);
       writeEntries(writer, message.entries, message.prev);
       return;
     case "AppendResponse":
+      message satisfies HasOnly<HeaderName | "index" | "hint">;
       writeHeader(writer, APPEND_RESPONSE, message);
       writer.varint(message.index);
       writeOption(writer, message.hint, writeEntryId);
       return;
     case "Heartbeat": {
-      const isFlagged = message.waivesLease !== undefined || message.leaseEndsOnDisconnect !== undefined;
+      message satisfies HasOnly<HeaderName | "commit" | "read" | FlagName<"Heartbeat">>;
+      const isFlagged = HEARTBEAT_FLAGS.isUsedBy(message);
       writeHeader(writer, isFlagged ? HEARTBEAT + FLAGGED : HEARTBEAT, message);
       writer.varint(message.commit);
       writeOptionalNumber(writer, message.read);
@@ -92,35 +97,40 @@ export function writeMessage(writer: Writer, message: Message): void {
       return;
     }
     case "HeartbeatResponse":
+      message satisfies HasOnly<HeaderName | "read">;
       writeHeader(writer, HEARTBEAT_RESPONSE, message);
       writeOptionalNumber(writer, message.read);
       return;
     case "Tick":
+      message satisfies HasOnly<"random">;
       writer.u8(TICK);
       writer.f64(message.random);
       return;
     case "Propose":
+      message satisfies HasOnly<"ticket" | "entries">;
       writer.u8(PROPOSE);
       writer.varint(message.ticket);
       writeProposals(writer, message.entries);
       return;
     case "Persisted":
+      message satisfies HasOnly<"term" | "last" | "snapshot">;
       writer.u8(PERSISTED);
       writer.varint(message.term);
       writeEntryId(writer, message.last);
       writeOptionalNumber(writer, message.snapshot);
       return;
     case "Applied":
+      message satisfies HasOnly<"index">;
       writer.u8(APPLIED);
       writer.varint(message.index);
       return;
   }
   if ("moveReason" in message && typeof message.moveReason === "string" && mayHaveReason(message.type)) {
-    writer.u8(REASONED);
+    writer.u8(PREFIXES.moveReason);
     writer.string(message.moveReason);
   }
-  if (message.type === "Resign" && message.among !== undefined) {
-    writer.u8(RESTRICTED);
+  if ("among" in message && message.among !== undefined && extraOf(message.type) === "among") {
+    writer.u8(PREFIXES.among);
     IDS.write(writer, message.among);
   }
   const flags = FLAG_CODECS[message.type];
@@ -135,8 +145,8 @@ export function writeMessage(writer: Writer, message: Message): void {
 /** Reads a peer or host message. Byte fields are views of the input. */
 export function readMessage(reader: Reader): Message {
   const tag = reader.peek();
-  if (tag === REASONED) return readWithReason(reader);
-  if (tag === RESTRICTED) return readRestricted(reader);
+  if (tag === PREFIXES.moveReason) return readWithReason(reader);
+  if (tag === PREFIXES.among) return readRestricted(reader);
   return IS_PEER_TAG[tag] ? readPeerMessage(reader) : readHostMessage(reader);
 }
 
@@ -144,8 +154,8 @@ function readRestricted(reader: Reader): HostMessage {
   reader.u8();
   const among = IDS.read(reader);
   const message = readHostMessage(reader);
-  if (message.type !== "Resign") throw reader.failure(`a ${message.type} with a list of successors`);
-  return { ...message, among };
+  if (extraOf(message.type) !== "among") throw reader.failure(`a ${message.type} with a list of successors`);
+  return Object.assign(message, { among });
 }
 
 function readWithReason(reader: Reader): HostMessage {
@@ -179,9 +189,7 @@ export function readPeerMessage(reader: Reader): PeerMessage {
       const commit = reader.varint();
       const read = readOptionalNumber(reader);
       const flags = HEARTBEAT_FLAGS.read(reader);
-      if (flags.waivesLease === undefined && flags.leaseEndsOnDisconnect === undefined) {
-        throw missingFlags(reader, "Heartbeat");
-      }
+      if (!HEARTBEAT_FLAGS.isUsedBy(flags)) throw missingFlags(reader, "Heartbeat");
       return { type: "Heartbeat", from, to, term, commit, read, ...flags };
     }
     case HEARTBEAT_RESPONSE:

@@ -4,11 +4,22 @@
 // To add a message, declare it in `core/message.ts`, handle it in `core/step.ts`, `follower.ts`, `candidate.ts` and
 // `leader.ts`, list its tag and fields here, and describe it in `effects/replay/common/describe.ts`. The compiler
 // enforces each step.
+//
+// The most frequent messages also have specialized code. Each such place lists the fields that it handles with
+// `HasOnly`, so that it stops compiling when the message gets another one.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId, Proposal } from "../../../core/entry.ts";
-import type { Header, HostMessage, IgnoreReason, Message, MessageType, PeerMessage } from "../../../core/message.ts";
+import type {
+  Header,
+  HostMessage,
+  IgnoreReason,
+  Message,
+  MessageType,
+  PeerMessage,
+  Tagged,
+} from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { Enumeration } from "./enumeration.ts";
 
@@ -42,10 +53,30 @@ type KindOf<A> = { readonly [K in Kind]: [A, Values[K]] extends [Values[K], A] ?
 /** The optional booleans of `M`. */
 type FlagsOf<M> = { readonly [K in keyof M]-?: boolean | undefined extends M[K] ? K : never }[keyof M];
 
-/** The kind of each required field of `M`, excluding `type` and `Known`. */
+/** The field of `M` that `EXTRAS` lists, if any. */
+type ExtraOf<M> = M extends Tagged<infer T extends keyof typeof EXTRAS> ? (typeof EXTRAS)[T] : never;
+
+/** The kind of each field of `M`, excluding `type`, the flags, the extra and `Known`. */
 type FieldsOf<M, Known extends PropertyKey = never> = {
-  readonly [K in Exclude<keyof M, Known | FlagsOf<M> | "among" | "moveReason" | "type">]: KindOf<M[K]>;
+  readonly [K in Exclude<keyof M, Known | FlagsOf<M> | ExtraOf<M> | "type">]: KindOf<M[K]>;
 };
+
+/** The names of the fields of any member of the union `M`. */
+type NamesOf<M> = M extends unknown ? keyof M : never;
+
+/** The header fields that specialized code handles. They are spelled out, so that `HasOnly` also reports a new one. */
+export type HeaderName = "from" | "to" | "term";
+
+/** The flags that `FLAGS` lists for messages of type `T`. */
+export type FlagName<T extends keyof typeof FLAGS> = (typeof FLAGS)[T][0 | 1][number];
+
+/**
+ * A message that has no fields other than `type` and `Names`. Code that handles fields by name begins with
+ * `message satisfies HasOnly<…>`. If that fails to compile, handle the field that the error names, and then list it.
+ */
+export type HasOnly<Names extends NamesOf<Message>> =
+  & Tagged<MessageType>
+  & { readonly [K in Exclude<NamesOf<Message>, Names | "type">]?: never };
 
 /** Peer message tags start at 1 and host message tags at 64. Tags must be below 128, and never be reused. */
 export const MESSAGE_TYPES: Enumeration<MessageType> = /* @__PURE__ */ new Enumeration("message type", {
@@ -104,6 +135,9 @@ export const IGNORE_REASONS: Enumeration<IgnoreReason> = /* @__PURE__ */ new Enu
     DiskFull: 4,
   },
 );
+
+/** The fields that every peer message has. */
+export const HEADER_FIELDS: FieldsOf<Header> = { from: "node", to: "node", term: "whole" };
 
 /** The non-header fields of each peer message. */
 export const PEER_FIELDS: {
@@ -172,25 +206,51 @@ export function fieldsOf(type: MessageType): Readonly<Record<string, Kind>> {
 /** The flags that every flagged message encodes, and those that were added later. Add a new one to the end of `later`. */
 export type FlagNames<Name extends string> = readonly [original: readonly Name[], later: readonly Name[]];
 
+/** Lists that contain every `Name`. `lists` exists only in the type, where it makes the compiler reject fewer names. */
+type AllFlagNames<Name extends string> = FlagNames<Name> & { readonly lists?: (name: Name) => void };
+
+function flags<Original extends string, Later extends string = never>(
+  original: readonly Original[],
+  later: readonly Later[],
+): NoInfer<AllFlagNames<Original | Later>> {
+  return [original, later];
+}
+
 /** The optional booleans of each message that has any. A message without them is encoded as if they did not exist. */
 export const FLAGS: {
-  readonly [M in Message as [FlagsOf<M>] extends [never] ? never : M["type"]]: FlagNames<FlagsOf<M> & string>;
+  readonly [M in Message as [FlagsOf<M>] extends [never] ? never : M["type"]]: AllFlagNames<FlagsOf<M> & string>;
 } = {
-  Heartbeat: [["waivesLease"], ["leaseEndsOnDisconnect"]],
-  PromiseInherited: [["exact"], []],
-  OwnStatus: [["waivesLease", "connected"], ["leaseEndsOnDisconnect", "hasLongTimeout"]],
-  PeerStatus: [["connected"], []],
+  Heartbeat: flags(["waivesLease"], ["leaseEndsOnDisconnect"]),
+  PromiseInherited: flags(["exact"], []),
+  OwnStatus: flags(["waivesLease", "connected"], ["leaseEndsOnDisconnect", "hasLongTimeout"]),
+  PeerStatus: flags(["connected"], []),
 };
+
+const NO_FLAGS: FlagNames<never> = [[], []];
 
 /** The optional booleans of a message type that is not known statically. */
 export function flagsOf(type: MessageType): FlagNames<string> {
   const byType: Partial<Record<MessageType, FlagNames<string>>> = FLAGS;
-  return byType[type] ?? [[], []];
+  return byType[type] ?? NO_FLAGS;
+}
+
+/** The optional fields that are not booleans. Each needs its own prefix in the wire format, which only hosts may use. */
+export type Extra = "among" | "moveReason";
+
+/** The extra of each host message that has one. Any other optional field that is not a boolean fails to compile. */
+const EXTRAS = { Resign: "among", OwnStatus: "moveReason", MessageIgnored: "moveReason" } as const;
+
+/** The optional field of this message type that is not a boolean, if it has one. */
+export function extraOf(type: MessageType): Extra | undefined {
+  const byType: Partial<Record<MessageType, Extra>> = EXTRAS satisfies {
+    readonly [T in keyof typeof EXTRAS]: keyof Extract<HostMessage, Tagged<T>>;
+  };
+  return byType[type];
 }
 
 /** Whether messages of this type have the optional string `moveReason`. */
 export function mayHaveReason(type: MessageType): boolean {
-  return type === "OwnStatus" || type === "MessageIgnored";
+  return extraOf(type) === "moveReason";
 }
 
 /** Whether nodes send each other messages of this type. */

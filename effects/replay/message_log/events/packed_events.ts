@@ -3,11 +3,11 @@
 //
 // Most events differ from an earlier one only in their line, time, terms, indexes and entries. A row holds those, and
 // refers to the earlier event, its template, for all other fields. A new field of a message, a reply or an RPC must get
-// a column, or be added to the values that select the template.
+// a column, or be added to the values that select the template. For messages, the compiler enforces that.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
-import { flagsOf } from "../../../runtime/wire/message_table.ts";
+import { extraOf, type FlagName, flagsOf, type HasOnly, type HeaderName } from "../../../runtime/wire/message_table.ts";
 import { isSameEntry } from "../../checks/invariants/entries.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { PackedNumbers } from "../../common/packed_numbers.ts";
@@ -142,8 +142,7 @@ export class EventPacker {
     const address = this.#store?.add(message) ?? null;
     if (address === null) return null;
     this.#address.set(this.#length, address);
-    const kind: unknown[] = ["stored", message.type];
-    for (const names of flagsOf(message.type)) for (const name of names) kind.push(Reflect.get(message, name));
+    const kind = withOptionalFields(["stored", message.type], message);
     if (!("from" in message)) return kind;
     this.#term.set(this.#length, message.term);
     kind.push(message.from, message.to);
@@ -165,6 +164,7 @@ export class EventPacker {
     const row = this.#length;
     switch (message.type) {
       case "Append": {
+        message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
         const hasEntries = message.entries.length > 0;
         if (hasEntries && this.#store !== null) return null;
         this.#writePosition(message.term, message.prev);
@@ -173,6 +173,7 @@ export class EventPacker {
         return [message.type, message.from, message.to, hasEntries];
       }
       case "AppendResponse":
+        message satisfies HasOnly<HeaderName | "index" | "hint">;
         this.#term.set(row, message.term);
         this.#index.set(row, message.index);
         if (O.isSome(message.hint)) {
@@ -182,26 +183,32 @@ export class EventPacker {
         return [message.type, message.from, message.to, O.isSome(message.hint)];
       case "RequestVote":
       case "RequestPreVote":
+        message satisfies HasOnly<HeaderName | "last" | "transfer">;
         this.#writePosition(message.term, message.last);
         return [message.type, message.from, message.to, message.transfer];
       case "RequestVoteResponse":
       case "RequestPreVoteResponse":
+        message satisfies HasOnly<HeaderName | "granted">;
         this.#term.set(row, message.term);
         return [message.type, message.from, message.to, message.granted];
       case "Heartbeat":
+        message satisfies HasOnly<HeaderName | "commit" | "read" | FlagName<"Heartbeat">>;
         if (O.isSome(message.read)) return null;
         this.#term.set(row, message.term);
         this.#commit.set(row, message.commit);
-        return [message.type, message.from, message.to, message.waivesLease, message.leaseEndsOnDisconnect];
+        return withOptionalFields([message.type, message.from, message.to], message);
       case "HeartbeatResponse":
+        message satisfies HasOnly<HeaderName | "read">;
         if (O.isSome(message.read)) return null;
         this.#term.set(row, message.term);
         return [message.type, message.from, message.to];
       case "Persisted":
+        message satisfies HasOnly<"term" | "last" | "snapshot">;
         if (O.isSome(message.snapshot)) return null;
         this.#writePosition(message.term, message.last);
         return [message.type];
       case "Applied":
+        message satisfies HasOnly<"index">;
         this.#index.set(row, message.index);
         return [message.type];
       default:
@@ -306,6 +313,14 @@ export class EventPacker {
   #readPosition(row: number): EntryId {
     return { index: this.#index.get(row), term: this.#logTerm.get(row) };
   }
+}
+
+/** Appends the values of the message's flags and of its extra to `kind`. They have no columns and are not in the store. */
+function withOptionalFields(kind: unknown[], message: Message): unknown[] {
+  for (const names of flagsOf(message.type)) for (const name of names) kind.push(Reflect.get(message, name));
+  const extra = extraOf(message.type);
+  if (extra !== undefined) kind.push(Reflect.get(message, extra));
+  return kind;
 }
 
 /** A payload that was left out has only zeros, so its bytes do not identify it. */

@@ -3,10 +3,14 @@
 import * as O from "fp-ts/lib/Option.js";
 import { isWhole } from "../../../../../core/entry.ts";
 import type { Message } from "../../../../../core/message.ts";
-import { fieldsOf, isPeerType, type Kind, MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import {
+  fieldsOf,
+  HEADER_FIELDS,
+  isPeerType,
+  type Kind,
+  MESSAGE_TYPES,
+} from "../../../../runtime/wire/message_table.ts";
 import { isObject } from "../../../../json/struct.ts";
-
-const HEADER_FIELDS: Readonly<Record<string, Kind>> = { from: "node", to: "node", term: "whole" };
 
 interface Shape {
   /** The fields after `type`, in the order in which the codec writes them. */
@@ -17,7 +21,7 @@ interface Shape {
 }
 
 const SHAPES: ReadonlyMap<unknown, Shape> = new Map(MESSAGE_TYPES.names.map((type) => {
-  const fields = { ...isPeerType(type) && HEADER_FIELDS, ...fieldsOf(type) };
+  const fields: Readonly<Record<string, Kind>> = { ...isPeerType(type) && HEADER_FIELDS, ...fieldsOf(type) };
   const names = Object.keys(fields);
   return [type, { names, kinds: Object.values(fields), options: names.filter((name) => fields[name].endsWith("?")) }];
 }));
