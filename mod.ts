@@ -26,7 +26,9 @@
  * if (E.isLeft(follower)) throw new Error(follower.left.type);
  * const [candidate, outbox] = step(follower.right, { type: "Campaign" });
  * assertEquals(candidate.role, "candidate");
- * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
+ * // The candidate must store its own vote first, so its requests wait inside the effect Persist.
+ * const waiting = outbox.flatMap((effect) => effect.type === "Persist" ? effect.then : []);
+ * assertEquals(waiting.flatMap((one) => one.type === "RequestVote" ? one.to : []), [2, 3]);
  * ```
  *
  * ## Test and replay
@@ -129,7 +131,7 @@
  * - One Raft group holds all data, and every voter has a full copy. There is no sharding, no tolerance of malicious
  *   nodes and no encryption on disk.
  * - Without certificates or a token, ports listen only on loopback, unless you opt out.
- * - Only Linux is fully tested. "Platforms" in `docs/guides/installing.md` says what has run where.
+ * - Only Linux is fully tested. `docs/reference/platforms.md` says what has run where.
  *
  * ## The manual
  *

@@ -1,5 +1,6 @@
 /**
- * The effects shell around the reducer: running nodes with their clocks, storage and transports.
+ * The large shell around the reducer: running nodes with their clocks, storage and transports. The small one, on your
+ * own storage and network, is `startHost` of `/host`.
  *
  * {@linkcode startNode} runs your {@linkcode StateMachine}, usually on {@linkcode fileStorage} and
  * {@linkcode tcpTransport}. {@linkcode replicate} needs only a reducer of JSON states. {@linkcode startJob} and

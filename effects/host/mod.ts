@@ -1,5 +1,5 @@
 /**
- * The effects shell around the reducer. It needs no permission, and also runs in browsers.
+ * The small shell around the reducer. It needs no permission, and also runs in browsers.
  *
  * {@linkcode startHost} runs a node on your storage and your network, and {@linkcode checkStorage} tests that storage.
  * `docs/guides/own-host.md` shows both.
