@@ -13,9 +13,7 @@ export function describeErrors(errors: t.Errors): string {
 
 /** The error of the alternative that decoded furthest. */
 export function deepestError(errors: t.Errors): t.ValidationError {
-  let [deepest] = errors;
-  for (const error of errors) if (error.context.length > deepest.context.length) deepest = error;
-  return deepest;
+  return errors.reduce((deepest, error) => error.context.length > deepest.context.length ? error : deepest);
 }
 
 /** The path of the invalid field, such as `prev.index`, without the first `depth` levels. */

@@ -13,18 +13,20 @@ import {
   ORIGIN,
   type Proposal,
 } from "../../core/entry.ts";
-import type { Message, MessageType, PeerMessage } from "../../core/message.ts";
+import type { Header, Message, MessageType, PeerMessage } from "../../core/message.ts";
 import type { Snapshot } from "../../core/snapshot.ts";
 import {
+  type Extra,
+  extraOf,
+  type FieldName,
   fieldsOf,
   flagsOf,
   isPeerType,
   type Kind,
-  mayHaveReason,
   TYPE_NAMES,
   type Values,
 } from "../runtime/wire/message_table.ts";
-import { type Field, omissible, optional, required, type struct } from "./struct.ts";
+import { type Field, type FieldsOf, omissible, optional, required, type struct } from "./struct.ts";
 import { anyNumber, arrayOf, type JsonCodec, nonNegativeInteger, type option, taggedUnion } from "./values.ts";
 
 /** The choices that distinguish one JSON format from another. */
@@ -53,13 +55,18 @@ export const UNKNOWN_SIZE: number = -1;
 
 const ids: JsonCodec<readonly number[]> = arrayOf(nonNegativeInteger);
 const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
-const HEADER = {
+const HEADER: FieldsOf<Header> = {
   from: required(nonNegativeInteger),
   to: required(nonNegativeInteger),
   term: required(nonNegativeInteger),
 };
 
-/** Fields that have a default although their kind has none. */
+const EXTRA_CODECS: Readonly<Record<Extra, t.Mixed>> = { moveReason: t.string, among: ids };
+
+/** The types that the messages in the union `M` give to the field `Name`. */
+type ValueOf<M, Name> = M extends unknown ? M[Name & keyof M] : never;
+
+/** Fields that have a default although their kind has none. Each name must have the same type in all messages. */
 const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>> = {
   commit: optional(nonNegativeInteger, 0),
   ticket: optional(nonNegativeInteger, 0),
@@ -68,7 +75,7 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>>
   stalled: optional(t.boolean, false),
   needsLease: optional(t.boolean, false),
   priority: optional(nonNegativeInteger, 0),
-};
+} satisfies { readonly [Name in FieldName]?: Field<ValueOf<Message, Name>> };
 
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {
   const peerMessage = t.recursion<PeerMessage, unknown>(
@@ -79,15 +86,13 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
   const unionOf = <M extends Message>(types: readonly M["type"][]): JsonCodec<M> =>
     taggedUnion("message", Object.fromEntries(types.map((type) => [type, variant<M>(type)])));
   const variant = <M extends Message>(type: MessageType): JsonCodec<M> => {
-    const fields = Object.entries(fieldsOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
-    return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
-      type: required(t.literal(type)),
-      ...(isPeerType(type) ? HEADER : {}),
-      ...Object.fromEntries(fields),
-      ...Object.fromEntries(flagsOf(type).flat().map((name) => [name, omissible(t.boolean)])),
-      ...mayHaveReason(type) && { moveReason: omissible(t.string) },
-      ...type === "Resign" && { among: omissible(ids) },
-    });
+    const fields: Record<string, unknown> = { type: required(t.literal(type)), ...isPeerType(type) && HEADER };
+    for (const [name, kind] of Object.entries(fieldsOf(type))) fields[name] = DEFAULTS_BY_NAME[name] ?? kinds[kind];
+    for (const name of flagsOf(type).flat()) fields[name] = omissible(t.boolean);
+    const extra = extraOf(type);
+    if (extra) fields[extra] = omissible(EXTRA_CODECS[extra]);
+    // The compiler checks that the table lists exactly each type's fields.
+    return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, fields as FieldsOf<M>);
   };
   return {
     message: unionOf(TYPE_NAMES),

@@ -82,8 +82,7 @@ function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHan
     }
     const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(members, key)) : undefined;
     if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
-    const names = Object.keys(members).filter((key) => key !== "type");
-    const others = names.length === 0 ? "nothing else" : listInWords(names);
+    const others = listInWords(Object.keys(members).filter((key) => key !== "type")) || "nothing else";
     return fieldFailure(value, context, unknown, `${name} has no such field; it accepts ${others}`, UNKNOWN_FIELD);
   }
 

@@ -34,8 +34,8 @@ export function sizedProposal(full: JsonCodec<Proposal>): JsonCodec<Proposal> {
     full.is,
     (value) => E.right(withProposalSize(value)),
     (value) => {
-      const { data, size, type } = value;
-      return size === proposalOf(data, type).size ? { type, data, size: UNKNOWN_SIZE } : value;
+      const unsized = { ...value, size: UNKNOWN_SIZE };
+      return withProposalSize(unsized).size === value.size ? unsized : value;
     },
   );
 }

@@ -64,6 +64,9 @@ type FieldsOf<M, Known extends PropertyKey = never> = {
 /** The names of the fields of any member of the union `M`. */
 type NamesOf<M> = M extends unknown ? keyof M : never;
 
+/** The name of a field of any message. */
+export type FieldName = NamesOf<Message>;
+
 /** The header fields that specialized code handles. They are spelled out, so that `HasOnly` also reports a new one. */
 export type HeaderName = "from" | "to" | "term";
 
@@ -74,9 +77,9 @@ export type FlagName<T extends keyof typeof FLAGS> = (typeof FLAGS)[T][0 | 1][nu
  * A message that has no fields other than `type` and `Names`. Code that handles fields by name begins with
  * `message satisfies HasOnly<…>`. If that fails to compile, handle the field that the error names, and then list it.
  */
-export type HasOnly<Names extends NamesOf<Message>> =
+export type HasOnly<Names extends FieldName> =
   & Tagged<MessageType>
-  & { readonly [K in Exclude<NamesOf<Message>, Names | "type">]?: never };
+  & { readonly [K in Exclude<FieldName, Names | "type">]?: never };
 
 /** Peer message tags start at 1 and host message tags at 64. Tags must be below 128, and never be reused. */
 export const MESSAGE_TYPES: Enumeration<MessageType> = /* @__PURE__ */ new Enumeration("message type", {
@@ -234,7 +237,7 @@ export function flagsOf(type: MessageType): FlagNames<string> {
   return byType[type] ?? NO_FLAGS;
 }
 
-/** The optional fields that are not booleans. Each needs its own prefix in the wire format, which only hosts may use. */
+/** The optional fields that are not booleans. Each has a prefix in the wire format, for host messages only. */
 export type Extra = "among" | "moveReason";
 
 /** The extra of each host message that has one. Any other optional field that is not a boolean fails to compile. */
