@@ -178,5 +178,6 @@ import "../runtime/wire/golden_test.ts";
 import "../runtime/wire/message_test.ts";
 import "../runtime/wire/node_test.ts";
 import "../runtime/wire/outbox_test.ts";
+import "../runtime/wire/representations_test.ts";
 import "../runtime/wire/version_test.ts";
 import "../runtime/wire/writer_test.ts";

@@ -1,5 +1,5 @@
 // Adding a peer message takes edits in seven files, and the compiler points to each. This test makes them in a copy of
-// the source and doubles as a recipe.
+// the source and doubles as a recipe. The other tests do the same for a new flag and a new field.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { releaseTest } from "../../support/tiers.ts";
 import { SourceCopy } from "../mutants/copy.ts";
@@ -86,6 +86,61 @@ releaseTest("a message that is added in seven files is encoded, recorded, replay
     // Every file that does not handle the message must fail to compile.
     const forgotten = new Set(HANDLED.map(({ file }) => file));
     await copy.whilePatched(DECLARED, async () => assertEquals(await wrongFiles(copy, PROGRAM), [...forgotten].sort()));
+  } finally {
+    copy.remove();
+  }
+});
+
+const TABLE = "effects/runtime/wire/message_table.ts";
+const WIRE = "effects/runtime/wire/message.ts";
+const PACKER = "effects/replay/message_log/events/packed_events.ts";
+const HASHES = ["effects/replay/recording/message_keys.ts", "effects/replay/recording/outbox_hash.ts"];
+const REPRESENTATIONS_TEST = "tests/runtime/wire/representations_test.ts";
+
+/** Declares `field` in the interface of a peer message. */
+function declared(type: string, field: string): Patch {
+  const find = `export interface ${type} extends Header, Tagged<"${type}"> {\n`;
+  return { file: "core/message.ts", find, replace: `${find}  readonly ${field};\n` };
+}
+
+/** The representations that fail to compile with the patches, and the table if it does. */
+async function wrongRepresentations(copy: SourceCopy, ...patches: readonly Patch[]): Promise<readonly string[]> {
+  const files = await copy.whilePatched(patches, () => wrongFiles(copy, WIRE, PACKER, ...HASHES));
+  return files.filter((file) => [TABLE, WIRE, PACKER, ...HASHES].includes(file));
+}
+
+releaseTest("a new flag of a heartbeat needs a row in the table, and then only the hashes need an edit", async () => {
+  const copy = SourceCopy.make();
+  try {
+    const flag = declared("Heartbeat", "probe?: boolean");
+    const listed = { file: TABLE, find: `["leaseEndsOnDisconnect"]`, replace: `["leaseEndsOnDisconnect", "probe"]` };
+    assertEquals(await wrongRepresentations(copy, flag), [...HASHES, TABLE]);
+    assertEquals(await wrongRepresentations(copy, flag, listed), HASHES);
+    // Without the compiler, the test of the representations finds the same two omissions.
+    const output = await copy.whilePatched(
+      [flag, listed],
+      () => outputOf(copy, "test", "-A", "--no-check", "--reporter=tap", REPRESENTATIONS_TEST),
+    );
+    assertEquals(output.match(/(?<=^not ok \d+ - ).*/gm), [
+      "the hash of an outbox depends on every field of its messages",
+      "the key that matches a receipt to its send depends on every field",
+    ]);
+  } finally {
+    copy.remove();
+  }
+});
+
+releaseTest("a new field fails to compile wherever a representation would drop it", async () => {
+  const copy = SourceCopy.make();
+  try {
+    const listed = { file: TABLE, find: "  Append: { prev:", replace: `  Append: { probe: "whole", prev:` };
+    assertEquals(await wrongRepresentations(copy, declared("Append", "probe: number"), listed), [
+      PACKER,
+      ...HASHES,
+      WIRE,
+    ]);
+    // Only the host messages that the table names can encode a reason.
+    assertEquals(await wrongRepresentations(copy, declared("CommitNotice", "moveReason?: string")), [TABLE]);
   } finally {
     copy.remove();
   }
