@@ -108,7 +108,7 @@ async function foldFiles(
     const ids = report.isIllustration
       ? new Set(
         groups.flatMap(({ events }) => [
-          ...new Set(events.map(({ happened, node }) => "message" in happened ? node : 0)),
+          ...new Set(events.map(({ happened, node }) => happened.kind === "message" ? node : 0)),
         ]).filter((id) => id !== 0),
       )
       : nodes.map(({ id }) => id);

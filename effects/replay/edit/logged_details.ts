@@ -91,9 +91,9 @@ function placesAfterStates(logs: readonly Findings[]): Map<string | null, boolea
     for (const { events } of groups) {
       const stated = new Map<NodeId, boolean>();
       for (const { happened, line: number, node } of events) {
-        if ("state" in happened) stated.set(node, happened.isRepeated === true);
+        if (happened.kind === "state") stated.set(node, happened.isRepeated === true);
         const isRepeated = stated.get(node) === true;
-        if (!("message" in happened) || !stated.delete(node)) continue;
+        if (happened.kind !== "message" || !stated.delete(node)) continue;
         const { file, line } = locate(number);
         places.set(`${line} ${file}`, isRepeated);
       }
@@ -131,9 +131,9 @@ function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedC
     for (const { events } of groups) {
       for (const { happened, line: number } of events) {
         const { file, line } = locate(number);
-        if ("applied" in happened && !latest.has(file)) pushTo(early, file, happened.applied);
-        else if ("applied" in happened) pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
-        else if ("message" in happened) {
+        if (happened.kind === "applied" && !latest.has(file)) pushTo(early, file, happened.applied);
+        else if (happened.kind === "applied") pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
+        else if (happened.kind === "message") {
           if (!latest.has(file)) commands.set(`${line} ${file}`, early.get(file) ?? []);
           latest.set(file, line);
         }

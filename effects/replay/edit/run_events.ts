@@ -83,8 +83,8 @@ export function* eventsOfLog(events: Events, disk: DiskMode, checkMemory?: () =>
   for (const event of events) {
     if (++count % EVENTS_PER_CHECK === 0) checkMemory?.();
     const { at, happened, line, node } = event;
-    if ("applied" in happened) yield { type: "applied", line, at, applied: happened.applied };
-    if ("state" in happened) {
+    if (happened.kind === "applied") yield { type: "applied", line, at, applied: happened.applied };
+    if (happened.kind === "state") {
       const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened);
       if (type !== "same") yield { type, line, at, state: happened.state, isRepeated: happened.isRepeated };
     }

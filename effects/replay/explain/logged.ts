@@ -59,7 +59,7 @@ export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = 
   for (const event of events) {
     const { at, happened, line, node } = event;
     if (range !== null && (at === null || at < range.from || at > range.to)) continue;
-    const message = "sent" in happened ? happened.sent : peerMessageOf(event);
+    const message = happened.kind === "sent" ? happened.sent : peerMessageOf(event);
     if (message !== null) {
       const { from, to, type } = message;
       if (type === "RequestVote" || type === "RequestPreVote") requests.set(`${type} ${from} ${to}`, message.term);
@@ -67,8 +67,8 @@ export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = 
       const asked = requests.get(`${type.replace("Response", "")} ${to} ${from}`) ?? 0;
       const isOpen = terms.get(message.term)?.facts.has(`RequestVote ${to} ${from}`);
       const term = "granted" in message && !isOpen ? asked || message.term : message.term;
-      if (term > 0) noteMessage(factsOf(term), message, line, "message" in happened);
-    } else if ("status" in happened) {
+      if (term > 0) noteMessage(factsOf(term), message, line, happened.kind === "message");
+    } else if (happened.kind === "status") {
       const { isStart, leader, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
       nodeTerms.set(node, term);
       if (leader && happened.status.term !== undefined) {

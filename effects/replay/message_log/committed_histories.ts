@@ -39,7 +39,7 @@ function foldRun(events: Events, disk: DiskMode): Run {
   const run: Run = { entries: new Map(), snapshots: new Map() };
   const fold = new LogFold(disk);
   for (const event of events) {
-    if ("state" in event.happened) collect(run, null, event.happened.state);
+    if (event.happened.kind === "state") collect(run, null, event.happened.state);
     for (const { after, before } of fold.take(event)) collect(run, before, after);
   }
   return run;

@@ -63,7 +63,7 @@ export function scanWithFindings(
   const hooksFor: HooksFor = ({ locate }) => ({
     defersCauses: true,
     onEvent({ happened, node }, steps) {
-      if ("state" in happened && !happened.isInferred && kindOfState(latest.get(node), happened) === "restart") {
+      if (happened.kind === "state" && !happened.isInferred && kindOfState(latest.get(node), happened) === "restart") {
         restarted.add(node);
       }
       for (const { after, at, before, line, message, outbox } of steps) {

@@ -66,7 +66,7 @@ class RunParts {
   take({ at, happened, line, node: id }: LogEvent, steps: readonly LogStep[]): number {
     const ms = this.moments.add(line, at);
     const parts = entryOf(this.nodes, id, () => []);
-    if ("state" in happened) this.#addPart(parts, happened, line);
+    if (happened.kind === "state") this.#addPart(parts, happened, line);
     for (const step of steps) {
       parts[parts.length - 1].inputs.push({ message: step.message, ms });
       this.#latest.set(id, step.after);

@@ -129,23 +129,49 @@ class StepBuilder {
     if (!isNode(node, group)) return;
     this.#group = group;
     if (at !== null && !(at < this.#at)) this.#at = at;
-    if ("message" in happened) {
-      const { message } = happened;
-      const sender = isFromPeer(message) && isNode(message.from, group) ? this.#senderOf(message, line) : null;
-      const { number } = this.#add(node, line, message, null, sender?.number ?? null);
-      if (isFromPeer(message)) {
-        sender?.deliveries.push({ message, to: node, fate: "received", received: number, duplicates: [] });
+    switch (happened.kind) {
+      case "message": {
+        const { message } = happened;
+        const sender = isFromPeer(message) && isNode(message.from, group) ? this.#senderOf(message, line) : null;
+        const { number } = this.#add(node, line, message, null, sender?.number ?? null);
+        if (isFromPeer(message)) {
+          sender?.deliveries.push({ message, to: node, fate: "received", received: number, duplicates: [] });
+        }
+        break;
       }
-    } else if ("sent" in happened) {
-      const step = this.#stepsOf(node).at(-1) ?? this.#add(node, line, TICK, "The node sends a message");
-      this.byLine.set(line, step.number);
-      this.#show(step, (shown) => shownBy(happened.sent, shown, step.message));
-    } else if ("step" in happened) this.#addTrace(happened.step);
-    else if ("status" in happened) {
-      const { status } = happened;
-      const step = this.#add(node, line, TICK, `The node reports: ${describeStatus(status)}`);
-      step.shown = reportedBy(status, status.isStart ? NOTHING_SHOWN : step.shown, node);
-    } else if ("violation" in happened) this.#add(node, line, TICK, "The node reports a fault");
+      case "sent": {
+        const step = this.#stepsOf(node).at(-1) ?? this.#add(node, line, TICK, "The node sends a message");
+        this.byLine.set(line, step.number);
+        this.#show(step, (shown) => shownBy(happened.sent, shown, step.message));
+        break;
+      }
+      case "step":
+        this.#addTrace(happened.step);
+        break;
+      case "status": {
+        const { status } = happened;
+        const step = this.#add(node, line, TICK, `The node reports: ${describeStatus(status)}`);
+        step.shown = reportedBy(status, status.isStart ? NOTHING_SHOWN : step.shown, node);
+        break;
+      }
+      case "violation":
+        this.#add(node, line, TICK, "The node reports a fault");
+        break;
+      case "applied":
+      case "doubt":
+      case "gap":
+      case "marker":
+      case "possibleChange":
+      case "possibleVote":
+      case "remark":
+      case "rpc":
+      case "seam":
+      case "state":
+      case "voters":
+        break;
+      default:
+        happened satisfies never;
+    }
   }
 
   #addTrace(traced: TracedStep): void {

@@ -4,23 +4,23 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../replay/common/message_origin.ts";
 import { isOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
 import { ForeignReader } from "../../replay/message_log/formats/foreign/foreign_reader.ts";
-import { isUnreadable, type LogEvent } from "../../replay/message_log/events/log_event.ts";
+import { type Happened, isUnreadable } from "../../replay/message_log/events/log_event.ts";
 import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";
 import type { Moment } from "./schedule.ts";
 
-function messageOf(happened: LogEvent["happened"] | undefined): Message | null {
+function messageOf(happened: Happened | undefined): Message | null {
   if (happened === undefined) return null;
-  return "rpc" in happened ? happened.rpc.request : "message" in happened ? happened.message : null;
+  return happened.kind === "rpc" ? happened.rpc.request : happened.kind === "message" ? happened.message : null;
 }
 
 export class MessageReader {
   readonly #reader = new ForeignReader();
 
   /** Of a batch, the message that says most: a snapshot, or else an append with entries, or else the first. */
-  #read(line: string): LogEvent["happened"] | undefined {
+  #read(line: string): Happened | undefined {
     const all = this.#reader.take(line).map(({ happened }) => happened);
-    const find = (test: (message: Message) => boolean): LogEvent["happened"] | undefined =>
-      all.find((one) => "message" in one && test(one.message));
+    const find = (test: (message: Message) => boolean): Happened | undefined =>
+      all.find((one) => one.kind === "message" && test(one.message));
     return find(({ type }) => type === "InstallSnapshot") ??
       find((one) => one.type === "Append" && one.entries.length > 0) ?? all.at(0);
   }
@@ -52,7 +52,7 @@ export class MessageReader {
   /** The results of `messageIn` and `responseIn`, for the cost of one. */
   contentOf(line: string): { readonly message: Message | null; readonly response: RpcResponse | null } {
     const happened = this.#read(line);
-    const response = happened !== undefined && "rpc" in happened ? happened.rpc.response : null;
+    const response = happened?.kind === "rpc" ? happened.rpc.response : null;
     return { message: messageOf(happened), response };
   }
 
@@ -66,7 +66,7 @@ export class MessageReader {
   /** The part that the line's message plays in a recovery, if any. */
   kindOf(line: string): "ack" | "campaign" | "rejection" | "snapshot" | null {
     const happened = this.#read(line);
-    const response = happened !== undefined && "rpc" in happened ? happened.rpc.response : null;
+    const response = happened?.kind === "rpc" ? happened.rpc.response : null;
     if (response?.answers === "vote" || response?.answers === "preVote") return "campaign";
     if (response !== null) return response.verdict === null ? null : response.verdict ? "ack" : "rejection";
     const message = messageOf(happened);
@@ -79,7 +79,7 @@ export class MessageReader {
   momentsOf(line: string, from: number, to: number): Partial<Record<Moment, number>> {
     const happened = this.#read(line);
     if (happened === undefined) return {};
-    if ("rpc" in happened && happened.rpc.response?.answers === "vote") return { tally: to };
+    if (happened.kind === "rpc" && happened.rpc.response?.answers === "vote") return { tally: to };
     const message = messageOf(happened);
     switch (message?.type) {
       case "RequestVote":

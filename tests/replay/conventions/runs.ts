@@ -63,7 +63,7 @@ export function randomRun(seed: number, reducer: Reducer = step, resends = true)
   const network: { readonly message: PeerMessage; readonly call?: Call }[] = [];
   const input = (node: number, message: Message): readonly PeerMessage[] => {
     const sent: PeerMessage[] = [];
-    for (const { outbox } of fold.take({ node, at: null, line: 0, happened: { message } })) {
+    for (const { outbox } of fold.take({ node, at: null, line: 0, happened: { kind: "message", message } })) {
       forEachSent(outbox, (one) => void (isFromPeer(one) && one.to !== node && sent.push(one)));
     }
     return sent;
@@ -87,7 +87,7 @@ export function randomRun(seed: number, reducer: Reducer = step, resends = true)
   };
   for (const id of ids) {
     const state = bootstrap({ id, options: DEFAULT_OPTIONS }, ids);
-    if (E.isRight(state)) fold.take({ node: id, at: null, line: 0, happened: { state: state.right } });
+    if (E.isRight(state)) fold.take({ node: id, at: null, line: 0, happened: { kind: "state", state: state.right } });
   }
   run(1 + random(ids.length), { type: "Campaign" });
   while (network.length > 0) deliver(network.splice(0, 1)[0]);

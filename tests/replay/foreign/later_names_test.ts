@@ -70,7 +70,7 @@ reader.take(JSON.stringify({ ...ROUTE, request: VOTE, response: GRANT }));
 /** What a log of RPCs makes of `text`, or null if it counts as an unreadable message. */
 function readingOf(text: string): unknown {
   const events = reader.take(text).map(({ happened }) => happened);
-  return events.some((happened) => "marker" in happened) ? null : events;
+  return events.some((happened) => happened.kind === "marker") ? null : events;
 }
 
 async function laterNames(): Promise<ReadonlySet<string>> {

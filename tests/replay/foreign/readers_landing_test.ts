@@ -65,7 +65,7 @@ function read(line: string): Message | null {
   restorer.push(line);
   restorer.finish();
   const [event] = events;
-  return event !== undefined && "message" in event.happened ? event.happened.message : null;
+  return event?.happened.kind === "message" ? event.happened.message : null;
 }
 
 describe("foreign log reader", () => {

@@ -28,10 +28,10 @@ export function eventsIn(lines: readonly string[]): readonly string[] {
   ]);
   return [...events].map(({ happened, node }) => {
     const name = names.nameOf(node);
-    if ("message" in happened) return `${name} gets ${describe(happened.message, "from")}`;
-    if ("sent" in happened) return `${name} sends ${describe(happened.sent, "to")}`;
-    if ("remark" in happened) return `${name} ${happened.remark.type}`;
-    if (!("status" in happened)) return "marker" in happened ? happened.marker : Object.keys(happened)[0];
+    if (happened.kind === "message") return `${name} gets ${describe(happened.message, "from")}`;
+    if (happened.kind === "sent") return `${name} sends ${describe(happened.sent, "to")}`;
+    if (happened.kind === "remark") return `${name} ${happened.remark.type}`;
+    if (happened.kind !== "status") return happened.kind === "marker" ? happened.marker : happened.kind;
     const { isStart, role, term, voters } = happened.status;
     return [name, isStart && "starts", role, term, voters?.map(names.nameOf)].filter((part) => part !== undefined).join(
       " ",

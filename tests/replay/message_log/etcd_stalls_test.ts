@@ -18,7 +18,7 @@ for (const [version, options] of Object.entries(VERSIONS)) {
       const [header] = new LogWriter().begin(node);
       assertEquals(JSON.parse(header).version, version);
       const [{ happened }] = new LogReader("log").take(header);
-      assertEquals("state" in happened && happened.state.options, options);
+      assertEquals(happened.kind === "state" && happened.state.options, options);
     }
   });
 

@@ -155,7 +155,7 @@ Deno.test("the steps of joined files are in causal order, and keep their places"
   const { files } = new Processes().lead(1, "a");
   const sources = [...files].map(([name, text]) => ({ name, open: () => [text.split("\n")] }));
   const [{ story: { groups: [{ events }] } }] = await replayLogs(sources);
-  const types = [...events].flatMap(({ happened }) => "message" in happened ? happened.message.type : []);
+  const types = [...events].flatMap(({ happened }) => happened.kind === "message" ? happened.message.type : []);
   assertLess(types.indexOf("Campaign"), types.indexOf("RequestVote"));
   const timeline = right(await buildTimeline(await translateLogs(sources)));
   const { cause, message, node } = timeline.step(stepAtPlace(timeline, "n3", 2));

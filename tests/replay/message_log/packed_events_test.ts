@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { entryAt, type Message, proposal } from "../../../core/mod.ts";
 import { PackedNumbers } from "../../../effects/replay/common/packed_numbers.ts";
 import { ForeignReader } from "../../../effects/replay/message_log/formats/foreign/foreign_reader.ts";
-import type { LogEvent } from "../../../effects/replay/message_log/events/log_event.ts";
+import type { Happened, LogEvent } from "../../../effects/replay/message_log/events/log_event.ts";
 import { MessageStore } from "../../../effects/replay/message_log/events/message_store.ts";
 import { EventPacker } from "../../../effects/replay/message_log/events/packed_events.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
@@ -57,10 +57,12 @@ landingTest("events that differ in one field are unpacked as they were", () => {
     ...reply,
     isOnSameLine: false,
   }];
-  const happenings: readonly LogEvent["happened"][] = [
-    ...messages.map((message) => ({ message })),
-    ...replies.map((reply) => ({ message: heartbeat, reply })),
-    ...[{ sent: heartbeat }, { sent: heartbeat, isDropped: true as const }, { voters: [1, 2] }],
+  const happenings: readonly Happened[] = [
+    ...messages.map((message) => ({ kind: "message" as const, message })),
+    ...replies.map((reply) => ({ kind: "message" as const, message: heartbeat, reply })),
+    { kind: "sent", sent: heartbeat },
+    { kind: "sent", sent: heartbeat, isDropped: true },
+    { kind: "voters", voters: [1, 2] },
   ];
   const variants: readonly Partial<LogEvent>[] = [{}, { at: 0.5 }, { writer: 1 }, { causeLine: 7 }, { resembles: [] }];
   assertRoundTrip(
@@ -76,7 +78,7 @@ landingTest("any message is unpacked as it was, with and without a store", () =>
       node: 1 + i % 3,
       at: i % 5 === 0 ? null : i,
       line: i + 1,
-      happened: { message },
+      happened: { kind: "message", message },
     }));
   for (const store of [null, new MessageStore(Infinity)]) assertRoundTrip(events, store);
 });
@@ -85,7 +87,7 @@ Deno.test("a store takes a message without fields, and leaves out one whose numb
   const entry = { ...entryAt(proposal(Uint8Array.of(1)), 1, 1), size: -1 };
   const recovered: Message = { type: "EntriesRecovered", previous: entry, entries: [entry], commit: 0 };
   for (const message of [{ type: "Campaign" } as const, recovered]) {
-    assertRoundTrip([{ node: 1, at: null, line: 1, happened: { message } }], new MessageStore(0));
+    assertRoundTrip([{ node: 1, at: null, line: 1, happened: { kind: "message", message } }], new MessageStore(0));
   }
 });
 
@@ -94,10 +96,10 @@ Deno.test("beyond its budget, a store keeps the hash of a command, and a members
   const packer = new EventPacker(new MessageStore(150));
   for (const type of ["normal", "normal", "confChangeV2"] as const) {
     const message: Message = { type: "Propose", ticket: 1, entries: [proposal(data, type)] };
-    packer.push({ node: 1, at: null, line: 1, happened: { message } });
+    packer.push({ node: 1, at: null, line: 1, happened: { kind: "message", message } });
   }
   const read = [...packer.events].flatMap(({ happened }) =>
-    "message" in happened && happened.message.type === "Propose" ? happened.message.entries : []
+    happened.kind === "message" && happened.message.type === "Propose" ? happened.message.entries : []
   );
   assertEquals(read.map(({ data }) => data instanceof LeftOut), [false, true, false]);
   for (const entry of read) assertEquals([entry.data.length, payloadHash(entry.data)], [100, payloadHash(data)]);

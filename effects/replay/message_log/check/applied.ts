@@ -7,7 +7,13 @@ import type { ProofLine } from "../../checks/safety/rules.ts";
 import { type Divergence, type FoundViolation, violation } from "../../checks/safety/violation.ts";
 import { CommandTexts } from "../events/command_text.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
-import { type AppliedCommand, type Events, type NodeNames, peerMessageOf } from "../events/log_event.ts";
+import {
+  type AppliedCommand,
+  type Events,
+  handlerReplyOf,
+  type NodeNames,
+  peerMessageOf,
+} from "../events/log_event.ts";
 
 /** Each one costs a search of the log, and the later ones usually follow from the first. */
 const MAX_REPORTED = 5;
@@ -56,7 +62,7 @@ export function checkApplied(
   const found = new Map<number, FoundViolation>();
   for (let at = 0; at < events.length && found.size < MAX_REPORTED; at++) {
     const { happened, line } = events.get(at);
-    if (!("applied" in happened)) continue;
+    if (happened.kind !== "applied") continue;
     const index = happened.applied.index + indexOffset;
     const [first, second] = [firsts.get(index), { ...happened.applied, index, line, at }];
     if (first === undefined) firsts.set(index, second);
@@ -94,10 +100,10 @@ export function withSilentEntry(found: FoundViolation, events: Events, options: 
   if (facts.kind !== "apply-skipped") return found;
   const { node, skipped: index } = facts;
   const at = events.findIndex(({ happened }) =>
-    "applied" in happened && happened.applied.index + options.indexOffset === index
+    happened.kind === "applied" && happened.applied.index + options.indexOffset === index
   );
   const { happened, line: firstLine } = events.get(at);
-  if (!("applied" in happened)) return found;
+  if (happened.kind !== "applied") return found;
   const first = { ...happened.applied, index, line: firstLine, at };
   const own = historyOf(events, { at: events.findIndex((event) => event.line === line), index, node }, options.driven);
   const histories = [historyOf(events, first, options.driven), own];
@@ -134,7 +140,7 @@ function selfContradiction(
   indexOffset: number,
 ): { readonly divergence: Divergence; readonly step: ProofLine } | null {
   const earlier = events.slice(0, at).findLast(({ happened }) =>
-    "applied" in happened && happened.applied.node === node && happened.applied.index + indexOffset === index
+    happened.kind === "applied" && happened.applied.node === node && happened.applied.index + indexOffset === index
   );
   // A leader that has sent it another entry since then is the better explanation.
   if (earlier === undefined || copies.slice(1).some(({ from, line }) => from !== node && line > earlier.line)) {
@@ -159,7 +165,7 @@ function historyOf(
   // `fuzz` logs each message before its handler runs.
   for (let i = 0; i < events.length && (i < at || (history.commit === null && driven === undefined)); i++) {
     const event = events.get(i);
-    const [{ happened, line }, message] = [event, peerMessageOf(event)];
+    const [{ line }, message] = [event, peerMessageOf(event)];
     // A leader that is partitioned at once shows only in the votes that it gets.
     const isVotedFor = message?.type === "RequestVoteResponse" && message.granted && message.to === node;
     const isLeading = message !== null && "commit" in message && message.from === node;
@@ -174,7 +180,7 @@ function historyOf(
     if (i > at && commit < index) break;
     if (term < latestTerm) continue;
     latestTerm = term;
-    const isTaken = from === node || !("reply" in happened) || happened.reply?.isPositive === true;
+    const isTaken = from === node || (handlerReplyOf(event)?.isPositive ?? true);
     const entry = isTaken && message.type === "Append" ? message.entries.find((one) => one.index === index) : undefined;
     if (entry !== undefined && !isSameEntry(entry, history.copies.at(-1)?.entry)) {
       history.copies.push({ entry, line, from });

@@ -10,7 +10,7 @@ import { surveyEvents } from "./survey_events.ts";
 
 /** Applied commands can contradict each other even if no node has a message. */
 export function hasAnythingToCheck(events: Events, nodes: readonly NodeId[]): boolean {
-  return nodes.length > 0 || events.some(({ happened }) => "applied" in happened);
+  return nodes.length > 0 || events.some(({ happened }) => happened.kind === "applied");
 }
 
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {

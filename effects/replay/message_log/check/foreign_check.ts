@@ -44,7 +44,7 @@ export class ForeignCheck extends RuleCheck {
 
   constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
     super(events, options, surveyed);
-    this.#isTraced = events.some(({ happened }) => "step" in happened);
+    this.#isTraced = events.some(({ happened }) => happened.kind === "step");
     if (FORMATS[options.format].hasWholeCalls) this.#findLostTerms(events);
     if (this.gap === null) this.#allowForLostTerms();
   }
@@ -53,24 +53,48 @@ export class ForeignCheck extends RuleCheck {
     const { at, happened, line, node } = event;
     if (this.nodes.size === 0) {
       for (const state of initialStates(this.survey)) {
-        this.#apply({ node: state.id, at, line: line - 1, happened: { state } });
+        this.#apply({ node: state.id, at, line: line - 1, happened: { kind: "state", state } });
       }
     }
-    if ("sent" in happened) this.#checkSend(happened.sent, line);
-    if ("status" in happened) this.#checkStatus(node, happened.status, line);
-    if ("possibleVote" in happened) this.evidence = creditVote({ ...this.evidence, line }, happened.possibleVote);
-    if ("doubt" in happened) this.#doubt(happened.doubt, line);
-    if ("seam" in happened) this.#seams.push({ line, deliveries: this.#deliveries });
-    if ("violation" in happened) this.report(happened.violation);
-    // The line may have held a step, such as a vote, that later steps depend on.
-    if (isUnreadable(event)) this.#steps = new StepChecker();
-    this.#creditLost(this.#lostTerms.get(position)?.term ?? 0);
-    if ("step" in happened) this.#checkStep(happened.step);
-    if (!("message" in happened)) return;
-    for (const input of inputsFor(this.nodes, node, happened.message, this.survey.usesPreVote)) {
-      this.#apply({ node: input.node, at, line, happened: input.happened });
+    switch (happened.kind) {
+      case "message":
+        for (const input of inputsFor(this.nodes, node, happened.message, this.survey.usesPreVote)) {
+          this.#apply({ node: input.node, at, line, happened: input.happened });
+        }
+        return this.#takeDelivery(happened.message, line);
+      case "sent":
+        return this.#checkSend(happened.sent, line);
+      case "status":
+        return this.#checkStatus(node, happened.status, line);
+      case "step":
+        return this.#checkStep(happened.step);
+      case "possibleVote":
+        this.evidence = creditVote({ ...this.evidence, line }, happened.possibleVote);
+        return;
+      case "doubt":
+        return this.#doubt(happened.doubt, line);
+      case "seam":
+        this.#seams.push({ line, deliveries: this.#deliveries });
+        return;
+      case "violation":
+        this.report(happened.violation);
+        return;
+      case "marker":
+        if (!isUnreadable(event)) return;
+        // The line may have held a step, such as a vote, that later steps depend on.
+        this.#steps = new StepChecker();
+        return this.#creditLost(this.#lostTerms.get(position)?.term ?? 0);
+      case "applied":
+      case "gap":
+      case "possibleChange":
+      case "remark":
+      case "rpc":
+      case "state":
+      case "voters":
+        return;
+      default:
+        happened satisfies never;
     }
-    this.#takeDelivery(happened.message, line);
   }
 
   protected override isExcused({ rule }: FoundViolation, node: NodeId): boolean {

@@ -69,7 +69,7 @@ export function checkForeignSection(
   if (isOneRun) return checkPart(events, context);
   if (hasMixedTests(log, section)) {
     if (log.hasTestOutput) notes.add(MIXED_TESTS);
-    return checkPart(section.events.filter(({ happened }) => "step" in happened), context);
+    return checkPart(section.events.filter(({ happened }) => happened.kind === "step"), context);
   }
   if (isRegrouped) {
     const order = log.isInterleaved ? "come from several processes" : "are grouped by node";
@@ -113,7 +113,7 @@ function checkClusters(clusters: readonly Events[], context: SectionContext): re
   return clusters.flatMap((own, i) => {
     // A doubt about the order also holds for the clusters that follow.
     const events = LazyList.concat([doubts, own]);
-    doubts = events.filter(({ happened }) => "doubt" in happened);
+    doubts = events.filter(({ happened }) => happened.kind === "doubt");
     if (!isUnit && !isUntitled && i === 1) notes.add(CREATED_AGAIN);
     const groups = splitGroups(events, isDefaultLog);
     if (!isUnit && groups.length > 1) {
@@ -142,7 +142,7 @@ function checkPart(all: Events, context: SectionContext): readonly CheckedGroup[
   const played = isUnit ? playedNodes(events) : new Set<NodeId>();
   // A unit test that passes expects the panic that it provokes.
   const checked = isUnit && test?.outcome === "passed"
-    ? events.filter(({ happened }) => !("violation" in happened))
+    ? events.filter(({ happened }) => happened.kind !== "violation")
     : events;
   const hasCalls = FORMATS[log.format].hasWholeCalls === true;
   const result = checkGroup(hasCalls ? withOrderChecked(checked) : checked, {

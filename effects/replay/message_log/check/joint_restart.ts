@@ -17,10 +17,10 @@ export class JointRestart {
   take(event: LogEvent, before: Node | undefined): void {
     const { happened, line, node } = event;
     if (this.line !== undefined) return;
-    if ("message" in happened) this.#stepped.add(node);
+    if (happened.kind === "message") this.#stepped.add(node);
     const from = this.#restarts.has(node) ? peerMessageOf(event)?.from : undefined;
     if (from !== undefined && this.#stepped.has(from) && !this.#restarts.has(from)) this.#restarts.delete(node);
-    if (!("state" in happened) || happened.isRepeated || before === undefined || !this.#stepped.has(node)) return;
+    if (happened.kind !== "state" || happened.isRepeated || before === undefined || !this.#stepped.has(node)) return;
     const hasOtherState = !mayHaveStored(before, happened.state);
     if (hasOtherState || !this.#restarts.has(node)) this.#restarts.set(node, { line, hasOtherState });
     const { voters } = happened.state.configuration;

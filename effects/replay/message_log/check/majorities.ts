@@ -40,12 +40,12 @@ export class Majorities {
   constructor(events: Events, survey: Survey, options: MajorityOptions) {
     const { allowsOutsiders, header, isReordered, isRecorded } = options;
     const { appointedTerm, membershipChangeLine: changeLine } = survey;
-    const last = events.findLast(({ happened }) => "voters" in happened);
+    const last = events.findLast(({ happened }) => happened.kind === "voters");
     const stated = last === undefined ? null : new StatedVoters(events, !isReordered);
     const assumed = stated === null && header === undefined
       ? new AssumedVoters(events, appointedTerm, changeLine)
       : null;
-    const lastStated = last !== undefined && "voters" in last.happened ? last.happened.voters : undefined;
+    const lastStated = last?.happened.kind === "voters" ? last.happened.voters : undefined;
     this.#source = stated ?? assumed;
     this.#appointedTerm = appointedTerm;
     this.#outsiders = allowsOutsiders ? outsidersIn(events) : new Set();

@@ -64,12 +64,15 @@ export class NativeCheck extends RuleCheck {
     const { happened, line } = event;
     if (this.#native.isRecorded) this.jointRestart.take(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
-    if ("message" in happened) this.#takeDelivery(happened.message, line);
-    if ("message" in happened) this.#checkOwnVote(happened.message, line);
-    if ("state" in happened) this.#checkRestart(happened, line);
-    if ("state" in happened) this.#reducerCheck.started(happened.state, line);
+    if (happened.kind === "message") {
+      this.#takeDelivery(happened.message, line);
+      this.#checkOwnVote(happened.message, line);
+    } else if (happened.kind === "state") {
+      this.#checkRestart(happened, line);
+      this.#reducerCheck.started(happened.state, line);
+    }
     if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
-    if ("state" in happened) this.#hostCheck?.started(happened.state, line, happened.isRepeated);
+    if (happened.kind === "state") this.#hostCheck?.started(happened.state, line, happened.isRepeated);
     this.#apply(event);
   }
 

@@ -71,7 +71,7 @@ export function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedT
   });
   // A probe's last step is the one that it tests.
   const probed = passed.filter(({ test }) => PROBE.test(test?.name ?? "")).flatMap(({ events, result, test }) => {
-    const last = events.findLast(({ happened }) => "message" in happened)?.line;
+    const last = events.findLast(({ happened }) => happened.kind === "message")?.line;
     return result.deviations.filter(({ input }) => input.line === last).map((one) => ({ ...hintOf(one, ""), test }));
   });
   const explanations = [...suspects.values()].flatMap((rows) => {
@@ -158,8 +158,8 @@ function applyErrorHint(row: CheckedGroup | undefined): readonly Hint[] {
 
 /** Where the steps show nothing wrong, the last one at least says where to look. */
 function lastStepHint(row: CheckedGroup | undefined, failure: number): readonly Hint[] {
-  const last = row?.events.findLast(({ happened, line }) => "step" in happened && line < failure)?.happened;
-  if (last === undefined || !("step" in last)) return [];
+  const last = row?.events.findLast(({ happened, line }) => happened.kind === "step" && line < failure)?.happened;
+  if (last?.kind !== "step") return [];
   const { afterLine, line, message, node } = last.step;
   return [{
     kind: "last-step",

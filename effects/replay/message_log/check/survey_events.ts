@@ -44,51 +44,84 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
   const hasRpcs = FORMATS[options.format].hasWholeCalls === true;
   const isRecorded = options.native?.isRecorded ?? false;
   const resumed: NodeId[] = [];
-  const opening = events.find((event) => "voters" in event.happened || peerMessageOf(event) !== null);
+  const opening = events.find((event) => event.happened.kind === "voters" || peerMessageOf(event) !== null);
   survey.hasEarlyResponses = hasRpcs && options.isReordered;
-  survey.hasStart = opening !== undefined && "voters" in opening.happened;
+  survey.hasStart = opening?.happened.kind === "voters";
   // A sole voter wins its election without a message.
   const first = isRecorded ? events.get(0).happened : null;
-  const startsAlone = first !== null && "state" in first && first.state.configuration.voters.length === 1;
+  const startsAlone = first?.kind === "state" && first.state.configuration.voters.length === 1;
   const hasStart = startsAlone || survey.hasStart;
   const appointment = hasRpcs || hasStart ? appointmentIn(events, hasStart) : null;
   if (appointment !== null) survey.appoint(appointment.term, appointment.index);
+  const noteStart = (node: NodeId): void => {
+    if (started.has(node)) survey.restarted.add(node);
+    started.add(node);
+  };
   for (const event of events) {
     const { at, happened, line, node } = event;
-    if ("message" in happened) {
-      // An unreadable last line is only a truncated file, which hides nothing that came before.
-      if (unreadableLine > 0 && !hasRpcs) {
-        survey.markPartial({ kind: "unreadable", line: unreadableLine });
+    switch (happened.kind) {
+      case "message":
+        // An unreadable last line is only a truncated file, which hides nothing that came before.
+        if (unreadableLine > 0 && !hasRpcs) {
+          survey.markPartial({ kind: "unreadable", line: unreadableLine });
+        }
+        if (at !== null && !survey.restarted.has(node)) recordingEnds.set(node, line);
+        hasDisks ||= happened.message.type === "Persisted";
+        // The request may be among the lost steps too.
+        if (!event.isUnconfirmed || !happened.message.type.endsWith("Response")) {
+          survey.add(node, happened.message, line);
+        }
+        started.add(node);
+        break;
+      case "state": {
+        const { configuration, log, role, term } = happened.state;
+        voters ??= configuration.voters;
+        survey.addState(happened.state);
+        const isFresh = term === 0 && log.last.index === 0;
+        if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
+        if (survey.receivers.has(node) || isFresh) break;
+        if (happened.isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
+        if (!isRecorded || role !== "follower") survey.markPartial({ kind: "existingState", nodes: [node] });
+        survey.inherit(log.last);
+        resumed.push(node);
+        break;
       }
-      if (at !== null && !survey.restarted.has(node)) recordingEnds.set(node, line);
-      hasDisks ||= happened.message.type === "Persisted";
-      // The request may be among the lost steps too.
-      if (!event.isUnconfirmed || !happened.message.type.endsWith("Response")) {
-        survey.add(node, happened.message, line);
+      case "doubt":
+        gapBeforeDoubt = survey.whyPartial("other");
+        break;
+      case "gap": {
+        const gap = { kind: happened.gap, line };
+        if (happened.gap === "possibleDuplicate") doubtfulAcks.set(line, gap);
+        else if (happened.keepsMajorityRules) followerGap ??= gap;
+        else survey.markPartial(gap, line);
+        break;
       }
-    } else if ("state" in happened) {
-      const { configuration, log, role, term } = happened.state;
-      voters ??= configuration.voters;
-      survey.addState(happened.state);
-      const isFresh = term === 0 && log.last.index === 0;
-      if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
-      if (survey.receivers.has(node) || isFresh) continue;
-      if (happened.isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
-      if (!isRecorded || role !== "follower") survey.markPartial({ kind: "existingState", nodes: [node] });
-      survey.inherit(log.last);
-      resumed.push(node);
-    } else if ("doubt" in happened) {
-      gapBeforeDoubt = survey.whyPartial("other");
-    } else if ("gap" in happened) {
-      const gap = { kind: happened.gap, line };
-      if (happened.gap === "possibleDuplicate") doubtfulAcks.set(line, gap);
-      else if (happened.keepsMajorityRules) followerGap ??= gap;
-      else survey.markPartial(gap, line);
-    } else if (isStart(event)) {
-      if (started.has(node) || ("marker" in happened && happened.marker === "restart")) survey.restarted.add(node);
-    } else if (isUnreadable(event)) unreadableLine ||= line;
-    if ("status" in happened || "sent" in happened) { for (const id of nodesOf(event)) survey.nodes.add(id); }
-    if (isStart(event) || "message" in happened || "sent" in happened) started.add(node);
+      case "sent":
+        for (const id of nodesOf(event)) survey.nodes.add(id);
+        started.add(node);
+        break;
+      case "status":
+        if (isStart(event)) noteStart(node);
+        for (const id of nodesOf(event)) survey.nodes.add(id);
+        break;
+      case "marker":
+        if (isStart(event)) noteStart(node);
+        if (happened.marker === "restart") survey.restarted.add(node);
+        if (isUnreadable(event)) unreadableLine ||= line;
+        break;
+      case "applied":
+      case "possibleChange":
+      case "possibleVote":
+      case "remark":
+      case "rpc":
+      case "seam":
+      case "step":
+      case "violation":
+      case "voters":
+        break;
+      default:
+        happened satisfies never;
+    }
   }
   if (!hasDisks) recordingEnds.clear();
   for (const node of resumed) recordingEnds.set(node, 0);

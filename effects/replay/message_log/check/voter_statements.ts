@@ -13,7 +13,7 @@ export const STRAY_VOTERS: string =
 export function withoutStrayVoters(events: Events, nodes: readonly NodeId[], log: ParsedLog): Events {
   const ids = new Set(nodes);
   const isStray = ({ happened }: LogEvent): boolean =>
-    "voters" in happened && !happened.voters.some((id) => ids.has(id));
+    happened.kind === "voters" && !happened.voters.some((id) => ids.has(id));
   return withStatements(events, log).some(isStray) ? events.filter((event) => !isStray(event)) : events;
 }
 
@@ -26,7 +26,7 @@ export function withoutUnclearVoters(
 ): Events {
   const known = nodes.map(nameOf);
   const unclearWord = ({ happened }: LogEvent): string | undefined =>
-    "voters" in happened ? happened.voters.map(nameOf).find((name) => !mayBeVoter(name, known)) : undefined;
+    happened.kind === "voters" ? happened.voters.map(nameOf).find((name) => !mayBeVoter(name, known)) : undefined;
   const first = events.find((event) => unclearWord(event) !== undefined);
   if (first === undefined) return events;
   notes.add(

@@ -6,7 +6,7 @@ import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isFromLeader } from "../../common/message_origin.ts";
-import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 
 /** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */
 export interface Appointment {
@@ -89,7 +89,7 @@ export class StatedVoters {
     for (const event of events) {
       const { happened, line } = event;
       const message = isOrdered ? peerMessageOf(event) : null;
-      if ("voters" in happened) this.#state(happened.voters, line, commit, isOrdered ? lastIndex + 1 : Infinity);
+      if (happened.kind === "voters") this.#state(happened.voters, line, commit, isOrdered ? lastIndex + 1 : Infinity);
       if (message === null) continue;
       if (message.type === "RequestVote") this.#campaigns.add(message);
       if (message.type === "Append") lastIndex = Math.max(lastIndex, message.prev.index + message.entries.length);
@@ -128,12 +128,12 @@ export class StatedVoters {
 
   /** Call after an event is checked. */
   take(event: LogEvent): void {
-    const { happened, line } = event;
+    const { line } = event;
     const message = peerMessageOf(event);
     for (const one of this.#memberships.values()) {
       one.isStated ||= one.line === line;
       if (message?.type !== "Append" || message.commit < one.endIndex) continue;
-      const isAccepted = "reply" in happened && happened.reply?.isPositive &&
+      const isAccepted = handlerReplyOf(event)?.isPositive &&
         message.prev.index + message.entries.length >= one.endIndex;
       for (const node of isAccepted ? [message.from, message.to] : [message.from]) {
         one.leftIn.set(node, Math.min(message.term, one.leftIn.get(node) ?? Infinity));
@@ -179,7 +179,7 @@ export class AssumedVoters {
       const { happened, line } = event;
       const message = peerMessageOf(event);
       if (line === endLine) break;
-      if ("possibleChange" in happened) this.#addChange(happened.possibleChange, line);
+      if (happened.kind === "possibleChange") this.#addChange(happened.possibleChange, line);
       if (message === null) continue;
       const { from, term, to, type } = message;
       const commit = "commit" in message ? message.commit : type === "InstallSnapshot" ? message.snapshot.index : null;
@@ -247,7 +247,7 @@ export function outsidersIn(events: Events): ReadonlySet<NodeId> {
   const members = new Set<NodeId>();
   for (const event of events) {
     const message = peerMessageOf(event);
-    if ("voters" in event.happened) { for (const id of event.happened.voters) members.add(id); }
+    if (event.happened.kind === "voters") { for (const id of event.happened.voters) members.add(id); }
     if (message === null || message.type.endsWith("Response")) continue;
     (isFromLeader(message) && members.size > 0 ? leaders : members).add(message.from);
     members.add(message.to);

@@ -341,7 +341,7 @@ class FactCollector implements Facts {
     if (isInFirstObject && DISK_FIELD.test(text)) return this.#note("diskField", true);
     const stated = statementOf(text, Number)?.happened ?? null;
     const line = stated === null ? text : "";
-    this.#note("finding", stated !== null && "applied" in stated);
+    this.#note("finding", stated?.kind === "applied");
     this.#note("text", line.trim() !== "");
     this.#note("nativeStart", NATIVE_START.test(line.slice(0, 100)));
     const events = this.#readAsForeign(line, saved);
@@ -413,8 +413,9 @@ class FactCollector implements Facts {
       if (this.#lenient.isStartAssumed) return;
       this.#note("lenientHeader", true);
       this.#note("diskField", this.#lenient.disk !== null);
-      this.#note("storedState", events.some(({ happened }) => "state" in happened && happened.state.term > 0));
-      this.#note("localInput", events.some(({ happened }) => "message" in happened && !("from" in happened.message)));
+      this.#note("storedState", events.some(({ happened }) => happened.kind === "state" && happened.state.term > 0));
+      const hasLocalInput = events.some(({ happened }) => happened.kind === "message" && !("from" in happened.message));
+      this.#note("localInput", hasLocalInput);
     } catch (error) {
       if (!(error instanceof RecordingError)) throw error;
       this.#note("invalidLenient", true);
@@ -422,7 +423,7 @@ class FactCollector implements Facts {
   }
 
   #readLoosely(line: string, events: readonly LogEvent[]): void {
-    const lacksLastEntry = events.some(({ happened }) => "rpc" in happened && happened.rpc.gap === "noLastEntry");
+    const lacksLastEntry = events.some(({ happened }) => happened.kind === "rpc" && happened.rpc.gap === "noLastEntry");
     this.#note("unreadable", events.some(isUnreadable));
     this.#note("marker", !this.seen.has("header") && line.startsWith("raftfold: test"));
     this.#note("embeddedHeader", EMBEDDED_HEADER.test(line));

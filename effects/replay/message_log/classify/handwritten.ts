@@ -18,7 +18,7 @@ export function* isWholeHandwrittenLog(log: SavedLog): Passes<boolean> {
 }
 
 function isHostReport({ happened }: LogEvent): boolean {
-  return "message" in happened && ["Persisted", "Applied"].includes(happened.message.type);
+  return happened.kind === "message" && ["Persisted", "Applied"].includes(happened.message.type);
 }
 
 /**

@@ -101,7 +101,7 @@ interface Facts {
 
 /** The entries of an append, also if its RPC is not resolved yet. */
 export function entriesIn(event: LogEvent): readonly Entry[] {
-  const message = "rpc" in event.happened ? event.happened.rpc.request : peerMessageOf(event);
+  const message = event.happened.kind === "rpc" ? event.happened.rpc.request : peerMessageOf(event);
   return message?.type === "Append" ? message.entries : [];
 }
 
@@ -110,7 +110,7 @@ function factsOf(events: Events): Facts {
   const loggerKeys = new Set<string>();
   for (const event of events) {
     const { happened } = event;
-    if ("applied" in happened) happened.applied.loggerKeys?.forEach((key) => loggerKeys.add(key));
+    if (happened.kind === "applied") happened.applied.loggerKeys?.forEach((key) => loggerKeys.add(key));
     for (const entry of entriesIn(event)) {
       const copies = entryOf(entries, entry.index, () => []);
       if (!copies.some(({ term }) => term === entry.term)) copies.push(entry);

@@ -5,8 +5,8 @@ import { type Events, type LogEvent, messageOf, writerOf } from "./log_event.ts"
 export function nodesOf(event: LogEvent): readonly NodeId[] {
   const { happened, node } = event;
   const message = messageOf(event);
-  const status = "status" in happened ? happened.status : {};
-  const peer = "remark" in happened && "peer" in happened.remark ? happened.remark.peer : status.leader ?? 0;
+  const status = happened.kind === "status" ? happened.status : {};
+  const peer = happened.kind === "remark" && "peer" in happened.remark ? happened.remark.peer : status.leader ?? 0;
   const others = message !== null ? [message.from, message.to] : [peer, ...status.voters ?? []];
   return [node, ...others].filter((id) => id !== 0);
 }
@@ -14,8 +14,8 @@ export function nodesOf(event: LogEvent): readonly NodeId[] {
 /** Like `nodesOf`, but includes stated voters and both ends of an RPC that is not resolved yet. */
 export function namedNodesOf(event: LogEvent): readonly NodeId[] {
   const { happened } = event;
-  if ("voters" in happened) return happened.voters;
-  return "rpc" in happened ? [happened.rpc.from, happened.rpc.to] : nodesOf(event);
+  if (happened.kind === "voters") return happened.voters;
+  return happened.kind === "rpc" ? [happened.rpc.from, happened.rpc.to] : nodesOf(event);
 }
 
 /** The nodes that wrote a file. Calls that all come from one node, to several others, were logged by that caller. */
@@ -24,12 +24,12 @@ export function writersOf(events: Events): ReadonlySet<NodeId> {
   const callers = new Set<NodeId>();
   for (const event of events) {
     if (writerOf(event) !== 0) writers.add(writerOf(event));
-    if ("rpc" in event.happened) callers.add(event.happened.rpc.from);
+    if (event.happened.kind === "rpc") callers.add(event.happened.rpc.from);
   }
   return writers.size > 1 && callers.size === 1 && events.every(isWholeCallOrNoRpc) ? callers : writers;
 }
 
 function isWholeCallOrNoRpc({ happened }: LogEvent): boolean {
-  return !("rpc" in happened) || happened.rpc.stage === "failed" ||
+  return happened.kind !== "rpc" || happened.rpc.stage === "failed" ||
     (happened.rpc.request !== null && happened.rpc.response !== null);
 }

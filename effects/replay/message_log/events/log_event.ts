@@ -72,43 +72,52 @@ export interface LogEvent {
   readonly resembles?: readonly RpcForm[] | undefined;
   /** In a joined run, whether the message may come from steps that its sender's log has lost. */
   readonly isUnconfirmed?: boolean | undefined;
-  readonly happened:
-    /** The node received a message. For the request of an RPC, the log may also show its handler's answer. */
-    | { readonly message: Message; readonly reply?: Reply }
-    /** A response that is read as a pre-vote may instead have been this vote. It counts, but proves nothing. */
-    | { readonly possibleVote: Header }
-    /** An append carries an entry whose type or fields suggest a membership change. */
-    | { readonly possibleChange: EntryId }
-    /** The program states its voters. */
-    | { readonly voters: readonly NodeId[] }
-    /** The program states that a node has applied a command. */
-    | { readonly applied: AppliedCommand }
-    /** The line holds an RPC. These events are replaced by messages before the log is checked. */
-    | { readonly rpc: LoggedRpc }
-    /** The line proves a violation by itself, as a panic can. */
-    | { readonly violation: FoundViolation }
-    /** The node finished a step that the log traces with its states and sent messages. */
-    | { readonly step: TracedStep }
-    /**
-     * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
-     * after a step is always a restart. A repeated state is that of a running node, whose latest steps may be missing.
-     */
-    | { readonly state: Node; readonly isInferred?: true; readonly isHandwritten?: true; readonly isRepeated?: true }
-    /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
-    | { readonly sent: PeerMessage; readonly isDropped?: true }
-    /** The node reported its own state, as in "became leader at term 2". */
-    | { readonly status: NodeStatus }
-    /** The line shows that the lines of its test are incomplete or out of order. */
-    | { readonly gap: GapKind; readonly keepsMajorityRules?: true }
-    /** From here on, the merged events may be incomplete or out of order, for this reason. */
-    | { readonly doubt: Gap }
-    /** The node reported a difficulty. Only hints use it. */
-    | { readonly remark: Remark }
-    /** The node started or restarted in an unknown state, the line is not fully understood, or a test rebuilds its nodes. */
-    | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" }
-    /** Lines may have been lost here, although that is rare. */
-    | { readonly seam: Interruption };
+  readonly happened: Happened;
 }
+
+/** What an event says. Each kind has its data in the field of the same name. */
+export type Happened =
+  /** The node received a message. For the request of an RPC, the log may also show its handler's answer. */
+  | { readonly kind: "message"; readonly message: Message; readonly reply?: Reply }
+  /** A response that is read as a pre-vote may instead have been this vote. It counts, but proves nothing. */
+  | { readonly kind: "possibleVote"; readonly possibleVote: Header }
+  /** An append carries an entry whose type or fields suggest a membership change. */
+  | { readonly kind: "possibleChange"; readonly possibleChange: EntryId }
+  /** The program states its voters. */
+  | { readonly kind: "voters"; readonly voters: readonly NodeId[] }
+  /** The program states that a node has applied a command. */
+  | { readonly kind: "applied"; readonly applied: AppliedCommand }
+  /** The line holds an RPC. These events are replaced by messages before the log is checked. */
+  | { readonly kind: "rpc"; readonly rpc: LoggedRpc }
+  /** The line proves a violation by itself, as a panic can. */
+  | { readonly kind: "violation"; readonly violation: FoundViolation }
+  /** The node finished a step that the log traces with its states and sent messages. */
+  | { readonly kind: "step"; readonly step: TracedStep }
+  /**
+   * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
+   * after a step is always a restart. A repeated state is that of a running node, whose latest steps may be missing.
+   */
+  | {
+    readonly kind: "state";
+    readonly state: Node;
+    readonly isInferred?: true;
+    readonly isHandwritten?: true;
+    readonly isRepeated?: true;
+  }
+  /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
+  | { readonly kind: "sent"; readonly sent: PeerMessage; readonly isDropped?: true }
+  /** The node reported its own state, as in "became leader at term 2". */
+  | { readonly kind: "status"; readonly status: NodeStatus }
+  /** The line shows that the lines of its test are incomplete or out of order. */
+  | { readonly kind: "gap"; readonly gap: GapKind; readonly keepsMajorityRules?: true }
+  /** From here on, the merged events may be incomplete or out of order, for this reason. */
+  | { readonly kind: "doubt"; readonly doubt: Gap }
+  /** The node reported a difficulty. Only hints use it. */
+  | { readonly kind: "remark"; readonly remark: Remark }
+  /** The node started or restarted in an unknown state, the line is not fully understood, or a test rebuilds its nodes. */
+  | { readonly kind: "marker"; readonly marker: "start" | "restart" | "unreadable" | "newCluster" }
+  /** Lines may have been lost here, although that is rare. */
+  | { readonly kind: "seam"; readonly seam: Interruption };
 
 /**
  * The events of a log, or of a part of it. They are unpacked on each read, so a pass should not keep them.
@@ -148,7 +157,7 @@ export function writerOf({ node, writer }: LogEvent): NodeId {
 }
 
 export function isUnreadable({ happened }: LogEvent): boolean {
-  return "marker" in happened && happened.marker === "unreadable";
+  return happened.kind === "marker" && happened.marker === "unreadable";
 }
 
 /** Whether the line is a message that cannot be read. Any other line that mentions an RPC may be debug output. */
@@ -158,17 +167,22 @@ export function isDamagedMessage(event: LogEvent): boolean {
 
 /** The event for a line that may hold a message, but is not fully understood. */
 export function unreadable(line: number): LogEvent {
-  return { node: 0, at: null, line, happened: { marker: "unreadable" } };
+  return { node: 0, at: null, line, happened: { kind: "marker", marker: "unreadable" } };
 }
 
 /** The message that the event delivers from one node to another, if any. */
 export function peerMessageOf({ happened }: LogEvent): PeerMessage | null {
-  return "message" in happened && isFromPeer(happened.message) ? happened.message : null;
+  return happened.kind === "message" && isFromPeer(happened.message) ? happened.message : null;
 }
 
 /** The message between two nodes that the event sends or delivers, if any. */
 export function messageOf(event: LogEvent): PeerMessage | null {
-  return "sent" in event.happened ? event.happened.sent : peerMessageOf(event);
+  return event.happened.kind === "sent" ? event.happened.sent : peerMessageOf(event);
+}
+
+/** The handler's answer to the request that the event delivers, if the log shows it. */
+export function handlerReplyOf({ happened }: LogEvent): Reply | undefined {
+  return happened.kind === "message" ? happened.reply : undefined;
 }
 
 /** What a node says about itself. A field that the line does not give is omitted. */

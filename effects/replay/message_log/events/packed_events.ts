@@ -13,14 +13,12 @@ import { LazyList } from "../../common/lazy_list.ts";
 import { PackedNumbers } from "../../common/packed_numbers.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { detached, type Events, type LogEvent } from "./log_event.ts";
+import { detached, type Events, type Happened, type LogEvent, type Reply } from "./log_event.ts";
 import type { LoggedRpc, RpcRequest } from "./logged_rpc.ts";
 import type { MessageStore } from "./message_store.ts";
 
 /** Each follower gets a copy of an entry, and retries make more. They are shared within this range of indexes. */
 const RECENT_ENTRIES = 4_096;
-
-type Happened = LogEvent["happened"];
 
 interface Template extends Pick<LogEvent, "node" | "resembles" | "writer"> {
   /** Null if the row's detail is the whole `happened`. */
@@ -118,18 +116,31 @@ export class EventPacker {
     this.#lineOffset.set(row, line - row);
     if (hasTime) this.#time.set(row, at);
     if (hasCause) this.#causeLine.set(row, causeLine);
-    if ("rpc" in happened && happened.rpc.id !== undefined) this.#ids[row] = detached(happened.rpc.id);
+    if (happened.kind === "rpc" && happened.rpc.id !== undefined) this.#ids[row] = detached(happened.rpc.id);
     this.#length++;
   }
 
   /** Fills the row, and returns the values of the other fields. Returns null for a kind that has no columns. */
   #write(happened: Happened): readonly unknown[] | null {
-    if ("rpc" in happened) return this.#writeRpc(happened.rpc);
-    const message = "message" in happened ? happened.message : "sent" in happened ? happened.sent : null;
-    const kind = message === null ? null : this.#writeMessage(message);
-    if ("sent" in happened) kind?.push("sent", happened.isDropped);
-    if (!("reply" in happened) || happened.reply === undefined) return kind;
-    const { isOnSameLine, isPositive, match, term } = happened.reply;
+    switch (happened.kind) {
+      case "message":
+        return this.#writeDelivery(happened.message, happened.reply);
+      case "sent": {
+        const kind = this.#writeMessage(happened.sent);
+        kind?.push("sent", happened.isDropped);
+        return kind;
+      }
+      case "rpc":
+        return this.#writeRpc(happened.rpc);
+      default:
+        return null;
+    }
+  }
+
+  #writeDelivery(message: Message, reply: Reply | undefined): readonly unknown[] | null {
+    const kind = this.#writeMessage(message);
+    if (reply === undefined) return kind;
+    const { isOnSameLine, isPositive, match, term } = reply;
     this.#answerTerm.set(this.#length, term);
     this.#answerIndex.set(this.#length, match ?? 0);
     kind?.push("reply", isPositive, isOnSameLine, match === null);
@@ -137,7 +148,7 @@ export class EventPacker {
   }
 
   #writeToStore(happened: Happened): readonly unknown[] | null {
-    if (!("message" in happened) || happened.reply !== undefined) return null;
+    if (happened.kind !== "message" || happened.reply !== undefined) return null;
     const { message } = happened;
     const address = this.#store?.add(message) ?? null;
     if (address === null) return null;
@@ -244,10 +255,10 @@ export class EventPacker {
 
   #read(row: number): LogEvent {
     const { hasCause, hasTime, isStored, like, node, resembles, writer } = this.#templates[this.#template.get(row)];
-    const happened = like === null
+    const happened: Happened = like === null
       ? this.#objects[this.#detail.get(row)] as Happened
-      : isStored && "message" in like
-      ? { message: this.#readStored(like.message, row) }
+      : isStored && like.kind === "message"
+      ? { kind: "message", message: this.#readStored(like.message, row) }
       : this.#readHappened(like, row);
     const at = hasTime ? this.#time.get(row) : null;
     const causeLine = hasCause ? this.#causeLine.get(row) : undefined;
@@ -260,27 +271,35 @@ export class EventPacker {
   }
 
   #readHappened(like: Happened, row: number): Happened {
-    if ("message" in like) {
-      const message = this.#readMessage(like.message, row);
-      if (like.reply === undefined) return { message };
-      const { isOnSameLine, isPositive } = like.reply;
-      const match = like.reply.match === null ? null : this.#answerIndex.get(row);
-      return { message, reply: { term: this.#answerTerm.get(row), isPositive, match, isOnSameLine } };
+    switch (like.kind) {
+      case "message": {
+        const message = this.#readMessage(like.message, row);
+        if (like.reply === undefined) return { kind: "message", message };
+        const { isOnSameLine, isPositive } = like.reply;
+        const match = like.reply.match === null ? null : this.#answerIndex.get(row);
+        const reply = { term: this.#answerTerm.get(row), isPositive, match, isOnSameLine };
+        return { kind: "message", message, reply };
+      }
+      case "sent":
+        return { ...like, sent: this.#readMessage(like.sent, row) as PeerMessage };
+      case "rpc":
+        return { kind: "rpc", rpc: this.#readRpc(like.rpc, row) };
+      default:
+        return like;
     }
-    if ("sent" in like) return { ...like, sent: this.#readMessage(like.sent, row) as PeerMessage };
-    if (!("rpc" in like)) return like;
-    const { request, response } = like.rpc;
+  }
+
+  #readRpc(like: LoggedRpc, row: number): LoggedRpc {
+    const { request, response } = like;
     return {
-      rpc: {
-        ...like.rpc,
-        request: request && this.#readMessage(request, row) as RpcRequest,
-        response: response && {
-          ...response,
-          term: this.#answerTerm.get(row),
-          index: response.index && { ...response.index, value: this.#answerIndex.get(row) },
-        },
-        id: this.#ids[row],
+      ...like,
+      request: request && this.#readMessage(request, row) as RpcRequest,
+      response: response && {
+        ...response,
+        term: this.#answerTerm.get(row),
+        index: response.index && { ...response.index, value: this.#answerIndex.get(row) },
       },
+      id: this.#ids[row],
     };
   }
 

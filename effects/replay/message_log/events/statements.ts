@@ -7,7 +7,7 @@
 // Anything else after the keyword is refused, because a guess could blame a correct node.
 import type { NodeId } from "../../../../core/entry.ts";
 import { cached } from "../../common/cached.ts";
-import { detached, type LogEvent } from "./log_event.ts";
+import { detached, type Happened, type LogEvent } from "./log_event.ts";
 
 export const STATEMENT_FORMS = "`raftfold: voters NODE NODE…` or `raftfold: applied NODE INDEX TEXT`";
 
@@ -52,7 +52,7 @@ export interface Statement {
   /** The text before it, which may be the title of a test. */
   readonly prefix: string;
   /** Null if the statement is refused. */
-  readonly happened: LogEvent["happened"] | null;
+  readonly happened: Happened | null;
   /** The keys of the fields after a list of voters. The statement holds only if a logger added them. */
   readonly fields?: readonly string[];
   /** The list of voters as printed, with those fields. */
@@ -104,7 +104,7 @@ function appliedOf(rest: string, idOf: (name: string) => NodeId): Omit<Statement
   if (name === undefined) return { happened: null };
   const node = idOf(name.replace(/^["'](.+)["']$/, "$1"));
   return {
-    happened: { applied: { node, index: Number(index), text: sharedText(text) } },
+    happened: { kind: "applied", applied: { node, index: Number(index), text: sharedText(text) } },
     mayBeLabelled: LABELLED.test(rest),
   };
 }
@@ -121,7 +121,11 @@ export function votersOf(
   const unwrapped = (list: string): string => COLLECTION.exec(list)?.[1] ?? list;
   const names = unwrapped(unwrapped(text)).match(/[^\s,"'\\]+/g);
   if (names === null || !names.every((name) => NAME.test(name))) return { happened: null };
-  return { happened: { voters: [...new Set(names.map(idOf))].sort((a, b) => a - b) }, fields: keys, list: rest };
+  return {
+    happened: { kind: "voters", voters: [...new Set(names.map(idOf))].sort((a, b) => a - b) },
+    fields: keys,
+    list: rest,
+  };
 }
 
 interface TrailingField {
@@ -177,5 +181,5 @@ export function mayBeVoter(name: string, known: readonly string[]): boolean {
 }
 
 export function isStatement({ happened }: LogEvent): boolean {
-  return "voters" in happened || "applied" in happened;
+  return happened.kind === "voters" || happened.kind === "applied";
 }

@@ -9,7 +9,7 @@ import type { Reducer } from "../../recording/run.ts";
 import { isEqual } from "./host_contract/recent_steps.ts";
 import { isJustStarted } from "./host_contract/watcher.ts";
 import type { DiskMode } from "../formats/native/log_line.ts";
-import type { LogEvent } from "../events/log_event.ts";
+import type { Happened, LogEvent } from "../events/log_event.ts";
 import type { Message } from "../formats/native/message.ts";
 import { isCopy, MIN_SHARED_ENTRIES } from "../formats/native/stated_logs.ts";
 
@@ -35,7 +35,7 @@ export interface LogStep {
  */
 export type StateKind = "start" | "same" | "restart" | "jump";
 
-export type LoggedState = Extract<LogEvent["happened"], { readonly state: Node }>;
+export type LoggedState = Extract<Happened, { readonly kind: "state" }>;
 
 /** `previous` is the result of the node's latest step, if it has taken one. */
 export function kindOfState(previous: Node | undefined, { isHandwritten, isRepeated, state }: LoggedState): StateKind {
@@ -63,11 +63,11 @@ export class LogFold {
 
   /** Applies an event and returns the resulting steps. A state event has none. */
   take({ at, happened, line, node: id }: LogEvent): readonly LogStep[] {
-    if ("state" in happened) {
+    if (happened.kind === "state") {
       this.#nodes.set(id, happened.state);
       return [];
     }
-    if (!("message" in happened)) return [];
+    if (happened.kind !== "message") return [];
     const steps: LogStep[] = [];
     const inbox: Message[] = [this.#withSharedEntries(happened.message)];
     let node = this.#nodes.get(id);

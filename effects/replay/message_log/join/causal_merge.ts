@@ -311,7 +311,7 @@ class CausalMerge {
     const { after, copies, event, message, sends, step } = cursor.pending[0];
     const isUnconfirmed = message !== null && copies !== null && this.#deliver(message, copies);
     const isSenderKnown = message !== null && !isUnconfirmed && this.#senders.has(message.from);
-    if ("state" in event.happened) this.#holes?.started(cursor.log, cursor.position, event.happened.state);
+    if (event.happened.kind === "state") this.#holes?.started(cursor.log, cursor.position, event.happened.state);
     if (step !== undefined) this.#holes?.stepped(cursor.log, cursor.position, step, isSenderKnown);
     this.#order.push(cursor.log, cursor.position++, isUnconfirmed);
     cursor.pending.shift();
@@ -378,8 +378,10 @@ function hasLostTerm(lives: readonly Life[]): boolean {
 }
 
 function storedTermAfter({ happened }: LogEvent, before: number): number {
-  if ("state" in happened) return happened.isRepeated ? 0 : happened.state.term;
-  return "message" in happened && confirmsWrite(happened.message) ? Math.max(before, happened.message.term) : before;
+  if (happened.kind === "state") return happened.isRepeated ? 0 : happened.state.term;
+  return happened.kind === "message" && confirmsWrite(happened.message)
+    ? Math.max(before, happened.message.term)
+    : before;
 }
 
 function firstOf<A>([first]: Iterable<A>): readonly A[] {

@@ -77,12 +77,12 @@ export function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
 function shifted(event: LogEvent, offset: number): LogEvent {
   const shift = <A extends { readonly line: number }>(one: A): A => ({ ...one, line: one.line + offset });
   const { happened } = event;
-  if ("violation" in happened) {
+  if (happened.kind === "violation") {
     const violation = { ...shift(happened.violation), evidence: happened.violation.evidence.map(shift) };
-    return { ...shift(event), happened: { violation } };
+    return { ...shift(event), happened: { kind: "violation", violation } };
   }
-  if (!("step" in happened)) return shift(event);
+  if (happened.kind !== "step") return shift(event);
   const { after, afterLine, before, line, message, node, sent } = happened.step;
   const step = { node, line, before, message, sent: sent.map(shift), after, afterLine: afterLine + offset };
-  return { ...shift(event), happened: { step: shift(step) } };
+  return { ...shift(event), happened: { kind: "step", step: shift(step) } };
 }

@@ -14,7 +14,14 @@ import { isMajority, majorityIndex, type VoterSet } from "../../checks/safety/ev
 import { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { type Events, type LogEvent, MIN_CONCATENATED_EVENTS, peerMessageOf, writerOf } from "../events/log_event.ts";
+import {
+  type Events,
+  handlerReplyOf,
+  type LogEvent,
+  MIN_CONCATENATED_EVENTS,
+  peerMessageOf,
+  writerOf,
+} from "../events/log_event.ts";
 
 /**
  * Merges `events` if they are the concatenated logs of several nodes, and returns null otherwise. Returns `events`
@@ -62,7 +69,7 @@ function movesForward(streams: readonly Events[]): boolean {
     const message = event === undefined ? null : peerMessageOf(event);
     return message === null ? NaN : 2 * message.term + Number(!message.type.includes("Vote"));
   };
-  const isCall = ({ happened }: LogEvent): boolean => "reply" in happened && happened.reply?.isOnSameLine === true;
+  const isCall = (event: LogEvent): boolean => handlerReplyOf(event)?.isOnSameLine === true;
   return streams.slice(1).every((events, i) => {
     const [before, after] = [stageOf(streams[i].findLast(isCall)), stageOf(events.find(isCall))];
     // Only the votes of one election may come in any order.
@@ -120,7 +127,7 @@ function mergeOrder(streams: readonly Events[]): Order {
   let firstDoubt: LogEvent | null = null;
   // Such a response counts as acknowledging the last append of its term, so it waits for too much.
   const hasUnpaired = streams.some((events) =>
-    events.some(({ happened }) => "gap" in happened && happened.gap === "unpaired")
+    events.some(({ happened }) => happened.kind === "gap" && happened.gap === "unpaired")
   );
   for (let open = cursors; (open = open.filter(({ events, next }) => next < events.length)).length > 0;) {
     const ready = open.filter((cursor) => causes.isReady(headOf(cursor)));
@@ -141,7 +148,7 @@ function mergeOrder(streams: readonly Events[]): Order {
       ? { kind: "missingNode" }
       : { kind: "linesEnded", nodes: [ended] };
     if (doubt !== null && firstDoubt === null) {
-      firstDoubt = { at: event.at, line: event.line, node: 0, happened: { doubt } };
+      firstDoubt = { at: event.at, line: event.line, node: 0, happened: { kind: "doubt", doubt } };
       positions[count++] = total;
     }
     // A handler's line holds the request and the response.
@@ -178,12 +185,12 @@ class Causes {
     this.#lines = new Uint8Array(lastLine + 1);
     // Votes go first, because a node's wins show which entries it holds, and may be in any stream.
     const isVote = (event: LogEvent): boolean =>
-      "possibleVote" in event.happened || peerMessageOf(event)?.type === "RequestVoteResponse";
+      event.happened.kind === "possibleVote" || peerMessageOf(event)?.type === "RequestVoteResponse";
     for (const event of LazyList.concat([events.filter(isVote), events])) this.#deliver(this.#whole, event);
     this.#hasCalls = events.some(({ writer }) => writer !== undefined);
     this.#hidesChanges = this.overview.stated.length === 0 &&
-      events.some(({ happened }) => "possibleChange" in happened);
-    this.#hasRpcs = events.some(({ happened }) => "reply" in happened);
+      events.some(({ happened }) => happened.kind === "possibleChange");
+    this.#hasRpcs = events.some((event) => handlerReplyOf(event) !== undefined);
   }
 
   add(event: LogEvent): void {
@@ -194,7 +201,7 @@ class Causes {
   #deliver(inboxes: Map<NodeId, Inbox>, event: LogEvent): void {
     const message = peerMessageOf(event);
     if (message !== null) this.#inbox(inboxes, event.node).add(message);
-    if ("possibleVote" in event.happened) {
+    if (event.happened.kind === "possibleVote") {
       this.#inbox(inboxes, event.node).add({
         type: "RequestVoteResponse",
         ...event.happened.possibleVote,
@@ -293,7 +300,7 @@ function overviewOf(events: Events): Overview {
   const firstAppended = [...firstIndexes.values()].reduce((a, b) => Math.min(a, b), Infinity);
   const stated = new Map<string, VoterSet>();
   for (const { happened, line } of events) {
-    if ("voters" in happened) stated.set(happened.voters.join(), { ...happened, line });
+    if (happened.kind === "voters") stated.set(happened.voters.join(), { voters: happened.voters, line });
   }
 
   const initialIndex = campaigns.find(({ term }) => term === firstElection)?.last.index ?? 0;

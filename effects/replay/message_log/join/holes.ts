@@ -179,7 +179,9 @@ function reportEventsIn({ starts }: ProcessLog): number {
 function afterLastPersisted({ events }: ProcessLog, position: number): number {
   for (let at = position; at > 0; at--) {
     const { happened, node } = events.get(at - 1);
-    if (node === events.get(position).node && "message" in happened && happened.message.type === "Persisted") return at;
+    if (node === events.get(position).node && happened.kind === "message" && happened.message.type === "Persisted") {
+      return at;
+    }
   }
   return 0;
 }

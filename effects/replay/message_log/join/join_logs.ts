@@ -136,8 +136,8 @@ function isolatedAmong(groups: readonly (readonly Run[])[], excerpts: readonly E
 
 /** A node gets entries only from a peer, from its disk, or by electing itself as the only voter. */
 function mayConcernOthers({ happened }: LogEvent): boolean {
-  if ("message" in happened) return isFromPeer(happened.message) || happened.message.type === "ApplyConfChange";
-  return !("state" in happened) || !isEmpty(happened.state) ||
+  if (happened.kind === "message") return isFromPeer(happened.message) || happened.message.type === "ApplyConfChange";
+  return happened.kind !== "state" || !isEmpty(happened.state) ||
     happened.state.configuration.voters.join() === String(happened.state.id);
 }
 
@@ -151,7 +151,7 @@ function nodesIn(logs: readonly { readonly events: Events }[]): readonly NodeId[
 }
 
 function countMessages(events: Events): number {
-  return events.filter(({ happened }) => "message" in happened).length;
+  return events.filter(({ happened }) => happened.kind === "message").length;
 }
 
 /** Finds the runs, and truncates each log that turns out to have lost lines. */

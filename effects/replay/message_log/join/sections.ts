@@ -71,7 +71,7 @@ function withCallerAsWriter(events: Events): Events {
   const writers = writersOf(events);
   return events.map((event) => {
     const { happened, node } = event;
-    if (!("rpc" in happened) || writers.has(node)) return event;
-    return { ...event, happened: { rpc: { ...happened.rpc, stage: "returned" } } };
+    if (happened.kind !== "rpc" || writers.has(node)) return event;
+    return { ...event, happened: { kind: "rpc", rpc: { ...happened.rpc, stage: "returned" } } };
   });
 }

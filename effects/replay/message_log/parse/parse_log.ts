@@ -76,7 +76,7 @@ export function* parseForeign(
     } else if (interruption.isCertain) {
       losses.push(interruption);
       packer.push(unreadable(line));
-    } else packer.push({ node: 0, at: null, line, happened: { seam: interruption } });
+    } else packer.push({ node: 0, at: null, line, happened: { kind: "seam", seam: interruption } });
     return true;
   });
   for (const event of reader.finish()) packer.push(event);
@@ -159,7 +159,7 @@ export function* parseNative(
       packer.push(event);
       positions?.push(count);
       count++;
-      if ("applied" in event.happened) output.statements.addNativeStatement();
+      if (event.happened.kind === "applied") output.statements.addNativeStatement();
     }
     return true;
   }, !isRecorded);

@@ -103,7 +103,7 @@ export function processLogsOf(
     return first + events.slice(first).findIndex((event) => stateOf(event) === states[0]);
   });
   const opening = events.slice(0, positions[0]);
-  const hasExcerpt = opening.some(({ happened }) => "message" in happened);
+  const hasExcerpt = opening.some(({ happened }) => happened.kind === "message");
   const excerpts: Excerpt[] = hasExcerpt ? [{ file, events: opening, isContinuation: false }] : [];
   const interruptionsUpTo = (line: number): number =>
     countUpTo(interruptions.length, (i) => interruptions[i].line, line);
@@ -120,7 +120,7 @@ export function processLogsOf(
       ...interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
         .map((one) => ({ ...one, position: countBefore(own, one.line) })),
     ].filter(({ position }) => position < own.length);
-    const isResumed = header.some(({ happened }) => "isRepeated" in happened);
+    const isResumed = header.some(({ happened }) => happened.kind === "state" && happened.isRepeated);
     const implied = isResumed ? [] : [...header].filter(({ node }) => !starts.has(node));
     const log = { file, headerLine: line, starts, events: own, implied, seams, isResumed };
     const loss = seams.find(({ isCertain }) => isCertain);
@@ -145,7 +145,7 @@ export function truncatedAt(log: ProcessLog, position: number): ProcessLogs {
 }
 
 export function stateOf({ happened }: LogEvent): Node | null {
-  return "state" in happened ? happened.state : null;
+  return happened.kind === "state" ? happened.state : null;
 }
 
 export function isEmpty({ log, term }: Node): boolean {

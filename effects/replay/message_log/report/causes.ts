@@ -14,7 +14,7 @@ import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";
 import { HANDLER_HINTS, isHandlerHint } from "../check/hints/kinds.ts";
 import { majorityOf } from "../check/hints/hint.ts";
-import { type Events, type LogEvent, messageOf } from "../events/log_event.ts";
+import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../events/log_event.ts";
 
 /** The events on each side of a violation that its history has. A cause shows shortly before its effect. */
 const WINDOW = 2_000;
@@ -120,11 +120,11 @@ function historyOf(
     const message = messageOf(event);
     if (message === null) {
       const kind = nodeEventOf(event, active.has(node));
-      const index = "applied" in happened ? happened.applied.index + log.indexOffset : 0;
+      const index = happened.kind === "applied" ? happened.applied.index + log.indexOffset : 0;
       if (kind !== null) {
         nodeEvents.push({
           kind,
-          node: "applied" in happened ? happened.applied.node : node,
+          node: happened.kind === "applied" ? happened.applied.node : node,
           line,
           at,
           index,
@@ -139,10 +139,10 @@ function historyOf(
     const [seen] = byLine.get(line) ?? [];
     const sentAt = seen && Math.floor(seen.sentBy);
     const triggerAt = seen?.triggerAt ?? request ?? times.get(driven?.requests.get(line) ?? causeLine);
-    const reply = "reply" in happened ? happened.reply : undefined;
-    if ("sent" in happened) messages.push({ message, line, at: Infinity, sentAt: at });
+    const reply = handlerReplyOf(event);
+    if (happened.kind === "sent") messages.push({ message, line, at: Infinity, sentAt: at });
     else messages.push({ message, line, at, sentAt, triggerAt, reply, isFromEarlierLife: late.has(line) });
-    if (!times.has(line) && !("sent" in happened)) times.set(line, at);
+    if (!times.has(line) && happened.kind !== "sent") times.set(line, at);
   }
   for (const { index, kind, line, node } of driven?.facts ?? []) {
     const known = kind === "wrongRestore" ? "restore" : kind;
@@ -175,8 +175,8 @@ function historyOf(
 /** `hasRun` is whether the event's node has had a message before. */
 function nodeEventOf(event: LogEvent, hasRun: boolean): NodeEvent["kind"] | null {
   const { happened } = event;
-  if ("applied" in happened) return "apply";
-  return hasRun && (isStart(event) || ("state" in happened && !happened.isInferred && !happened.isRepeated))
+  if (happened.kind === "applied") return "apply";
+  return hasRun && (isStart(event) || (happened.kind === "state" && !happened.isInferred && !happened.isRepeated))
     ? "crash"
     : null;
 }

@@ -111,8 +111,8 @@ function countStatements({ groups }: CheckedLog, log: ParsedLog): Pick<Findings,
   const statements = { voters: 0, applied: 0 };
   for (const { events } of groups) {
     for (const { happened } of withStatements(events, log)) {
-      if ("voters" in happened) statements.voters++;
-      if ("applied" in happened) statements.applied++;
+      if (happened.kind === "voters") statements.voters++;
+      if (happened.kind === "applied") statements.applied++;
     }
   }
   return statements.voters + statements.applied === 0 ? {} : { statements };

@@ -123,7 +123,7 @@ export class LogSummary {
 
   /** Counts a node start. */
   begin({ happened, line, node }: LogEvent): void {
-    if (!("state" in happened) || happened.isInferred) return;
+    if (happened.kind !== "state" || happened.isInferred) return;
     const kind = kindOfState(this.#stepped.get(node), happened);
     if (kind === "restart" || kind === "jump") {
       this.counts[kind === "restart" ? "restarts" : "jumps"]++;

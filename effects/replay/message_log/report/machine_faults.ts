@@ -12,7 +12,7 @@ export function isFaultOfMachine({ log: { native } }: Findings, { events, result
   const fold = new LogFold(native.disk);
   for (const event of events) {
     fold.take(event);
-    if (!("applied" in event.happened)) continue;
+    if (event.happened.kind !== "applied") continue;
     const { index, node } = event.happened.applied;
     const log = fold.nodes.get(node)?.log;
     if (log?.knows(index)) terms.get(index)?.add(log.termAt(index));

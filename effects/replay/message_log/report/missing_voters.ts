@@ -22,10 +22,10 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
     for (const event of events) {
       const { happened } = event;
       const message = peerMessageOf(event);
-      senders.add("rpc" in happened ? happened.rpc.from : message?.from);
-      hasOnlyCalls &&= message === null && !("applied" in happened);
+      senders.add(happened.kind === "rpc" ? happened.rpc.from : message?.from);
+      hasOnlyCalls &&= message === null && happened.kind !== "applied";
       // Unless two of its voters have files, one file may hold the whole cluster.
-      if (!("voters" in happened) || happened.voters.filter((id) => present.has(id)).length < 2) continue;
+      if (happened.kind !== "voters" || happened.voters.filter((id) => present.has(id)).length < 2) continue;
       for (const id of happened.voters) if (!present.has(id)) missing.add(id);
     }
   }
@@ -47,7 +47,7 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
 function ownersOf(events: Events): readonly NodeId[] {
   const owners = new Set(writersOf(events));
   if (owners.size > 0) return [...owners];
-  for (const { happened } of events) if ("applied" in happened) owners.add(happened.applied.node);
+  for (const { happened } of events) if (happened.kind === "applied") owners.add(happened.applied.node);
   return [...owners];
 }
 

@@ -329,5 +329,5 @@ export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Lif
 }
 
 function endTimeOf({ outline: { log: { events } } }: Life): number {
-  return events.findLast(({ happened }) => "message" in happened)?.at ?? 0;
+  return events.findLast(({ happened }) => happened.kind === "message")?.at ?? 0;
 }

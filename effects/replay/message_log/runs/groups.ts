@@ -25,12 +25,13 @@ export function splitRows(events: Events): readonly Events[] {
   const terms = new Map<NodeId, number>();
   events.forEach((event, i) => {
     const { happened, node } = event;
-    const isCampaign = "message" in happened && happened.message.type === "Campaign";
+    const isCampaign = happened.kind === "message" && happened.message.type === "Campaign";
     const request = isCampaign ? events.slice(i + 1, i + MAX_LOOKAHEAD).map(peerMessageOf).find(Boolean) : null;
     const repeatsTerm = (request?.type === "RequestVote" || request?.type === "RequestPreVote") &&
       request.from === node && request.term <= (terms.get(node) ?? 0);
     if (
-      repeatsTerm || (isStart(event) && terms.has(node)) || ("marker" in happened && happened.marker === "newCluster")
+      repeatsTerm || (isStart(event) && terms.has(node)) ||
+      (happened.kind === "marker" && happened.marker === "newCluster")
     ) {
       starts.push(i);
       terms.clear();
@@ -81,7 +82,7 @@ export function withOwnVoters(parts: readonly Events[]): readonly Events[] {
     const part = LazyList.concat([moved, own]);
     const end = i === parts.length - 1
       ? part.length
-      : part.findLastIndex(({ happened }) => !("voters" in happened)) + 1;
+      : part.findLastIndex(({ happened }) => happened.kind !== "voters") + 1;
     moved = part.slice(end);
     return part.slice(0, end);
   });
@@ -89,20 +90,22 @@ export function withOwnVoters(parts: readonly Events[]): readonly Events[] {
 
 /** A starting process may log its role or its peers before the line that marks its start. */
 function mayPrecedeStart({ happened }: LogEvent): boolean {
-  return "remark" in happened || ("status" in happened && (happened.status.term ?? 0) <= 1);
+  return happened.kind === "remark" || (happened.kind === "status" && (happened.status.term ?? 0) <= 1);
 }
 
 export function isStart({ happened }: LogEvent): boolean {
-  return "status" in happened
+  return happened.kind === "status"
     ? happened.status.isStart === true
-    : "marker" in happened && (happened.marker === "start" || happened.marker === "restart");
+    : happened.kind === "marker" && (happened.marker === "start" || happened.marker === "restart");
 }
 
 /** A start that does not show an earlier term. A restore from a backup starts in term 1. */
 function isFreshStart(event: LogEvent): boolean {
   const { happened } = event;
   return isStart(event) &&
-    ("status" in happened ? (happened.status.term ?? 0) <= 1 : "marker" in happened && happened.marker === "start");
+    (happened.kind === "status"
+      ? (happened.status.term ?? 0) <= 1
+      : happened.kind === "marker" && happened.marker === "start");
 }
 
 /**
@@ -119,11 +122,11 @@ export function splitGroups(events: Events, hidesLinks: boolean): readonly Event
   };
   const linked = new Set<NodeId>();
   for (const event of events) {
-    if ("voters" in event.happened) {
+    if (event.happened.kind === "voters") {
       for (const id of event.happened.voters) parents.set(rootOf(id), rootOf(event.happened.voters[0]));
     }
     const [first, ...others] = nodesOf(event);
-    if ("status" in event.happened && event.happened.status.role === "leader") linked.add(first);
+    if (event.happened.kind === "status" && event.happened.status.role === "leader") linked.add(first);
     for (const other of others.filter((id) => id !== first)) {
       linked.add(first).add(other);
       parents.set(rootOf(other), rootOf(first));
@@ -133,10 +136,14 @@ export function splitGroups(events: Events, hidesLinks: boolean): readonly Event
   if (roots.size <= 1) return [events];
   const groups = new Map<NodeId, number[]>();
   events.forEach(({ happened, node: own }, i) => {
-    const node = "voters" in happened ? happened.voters[0] : "applied" in happened ? happened.applied.node : own;
+    const node = happened.kind === "voters"
+      ? happened.voters[0]
+      : happened.kind === "applied"
+      ? happened.applied.node
+      : own;
     // An unreadable line may belong to any group.
     if (node === 0) { for (const root of roots) pushTo(groups, root, i); }
-    else pushTo(groups, hidesLinks && "applied" in happened ? 0 : rootOf(node), i);
+    else pushTo(groups, hidesLinks && happened.kind === "applied" ? 0 : rootOf(node), i);
   });
   return [...groups.values()].map((indexes) => events.select(indexes));
 }

@@ -100,7 +100,7 @@ class SpanRuns {
       const earlier = latest.get(node) ?? span;
       const state = fold.nodes.get(node);
       // A recorder writes no state for a node that starts in the state that the log has already given it.
-      if (earlier !== span && "message" in happened && state !== undefined && !isJustStarted(state)) {
+      if (earlier !== span && happened.kind === "message" && state !== undefined && !isJustStarted(state)) {
         this.#uniteBack(span, earlier, { kind: "running", node });
       }
       latest.set(node, span);

@@ -32,7 +32,7 @@ export function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedF
 
 function appliersIn(events: Events): ReadonlySet<NodeId> {
   const nodes = new Set<NodeId>();
-  for (const { happened } of events) if ("applied" in happened) nodes.add(happened.applied.node);
+  for (const { happened } of events) if (happened.kind === "applied") nodes.add(happened.applied.node);
   return nodes;
 }
 

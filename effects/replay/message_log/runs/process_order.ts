@@ -49,8 +49,8 @@ function processesOf(lives: readonly Life[]): readonly Process[] {
     return {
       lives: own,
       place: first.recorder?.place ?? null,
-      start: first.recorder?.times?.[0] ?? first.events.find(({ happened }) => "message" in happened)?.at ?? NaN,
-      end: last.recorder?.times?.[1] ?? last.events.findLast(({ happened }) => "message" in happened)?.at ?? NaN,
+      start: first.recorder?.times?.[0] ?? first.events.find(({ happened }) => happened.kind === "message")?.at ?? NaN,
+      end: last.recorder?.times?.[1] ?? last.events.findLast(({ happened }) => happened.kind === "message")?.at ?? NaN,
     };
   });
 }

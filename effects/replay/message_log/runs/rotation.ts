@@ -237,7 +237,7 @@ function* contentOf(log: SavedLog, names: NodeNames): Passes<Content> {
     const events = output.take(line.text, line);
     for (const event of events) packer.push(event);
     hasTitle ||= reader.messages === 0 && output.sections.some(({ test }) => test !== null);
-    hasVoters ||= reader.messages === 0 && events.some(({ happened }) => "voters" in happened);
+    hasVoters ||= reader.messages === 0 && events.some(({ happened }) => happened.kind === "voters");
     return true;
   });
   return { events: packer.events, hasTitle, hasVoters };
@@ -303,13 +303,13 @@ function signsIn(events: Events): LazyList<Sign> {
 
 function signOf(event: LogEvent): Sign | null {
   const { happened } = event;
-  if ("status" in happened) {
+  if (happened.kind === "status") {
     const { isStart, role, soughtTerm, term = soughtTerm } = happened.status;
     if (term === undefined || isStart || (role !== "candidate" && role !== "leader")) return null;
     const phase = soughtTerm === undefined ? "election" : "preVote";
     return { term, phase, hasLeader: role === "leader", commit: 0, index: 0, role };
   }
-  const message = "rpc" in happened ? happened.rpc.request : messageOf(event);
+  const message = happened.kind === "rpc" ? happened.rpc.request : messageOf(event);
   if (message === null) return null;
   const { term, type } = message;
   const commit = "commit" in message ? message.commit : 0;

@@ -66,15 +66,15 @@ function splitLog(log: ProcessLog, runAt: RunAt, { onMerged, step }: JoinHooks):
     const { happened, line, node } = event;
     const state = fold.nodes.get(node);
     fold.take(event);
-    if (line === headerLine && "state" in happened) return void header.set(node, event);
+    if (line === headerLine && happened.kind === "state") return void header.set(node, event);
     const part = entryOf(parts, runAt(line), (): Part => ({ header: [], rows: [] }));
-    if ("message" in happened && state !== undefined && latest.get(node) !== part) {
+    if (happened.kind === "message" && state !== undefined && latest.get(node) !== part) {
       const stated = latest.has(node) ? undefined : header.get(node);
       if (stated !== undefined) part.header.push(stated);
-      else part.rows.push({ node, at: null, line, happened: { state } });
+      else part.rows.push({ node, at: null, line, happened: { kind: "state", state } });
     }
     // Like a header, a part's first state has no time. The merge then puts it before the steps of the other nodes.
-    part.rows.push("state" in happened && part.rows.length === 0 ? { ...event, at: null } : i);
+    part.rows.push(happened.kind === "state" && part.rows.length === 0 ? { ...event, at: null } : i);
     latest.set(node, part);
   });
   return [...parts].map(([run, part]): ProcessLog => {
@@ -96,7 +96,7 @@ function splitLog(log: ProcessLog, runAt: RunAt, { onMerged, step }: JoinHooks):
 
 /** The recorder as if it had written only these parts. */
 function narrowedTo(parts: readonly ProcessLog[], recorder: Recorder, hasEnd: boolean): Recorder {
-  const first = parts[0].events.find(({ happened }) => "message" in happened);
+  const first = parts[0].events.find(({ happened }) => happened.kind === "message");
   const last = parts[parts.length - 1].events.findLast((event) => !isStatement(event));
   return {
     ...recorder,

@@ -63,7 +63,7 @@ export function splitRuns(events: Events, hasSeveral = false): readonly Events[]
       const first = own.findIndex((one) => "last" in one);
       if (!own.some((one) => "last" in one && one.from === to && one.to === from && one.term === term)) continue;
       const { at } = own[first];
-      const isAnnounced = hasSeveral || (at > 0 && "voters" in events.get(at - 1).happened);
+      const isAnnounced = hasSeveral || (at > 0 && events.get(at - 1).happened.kind === "voters");
       const mayBeDuplicate = past.allowsVote(message, event);
       for (const one of recent) if (one.at < at) past.add(one);
       if (mayBeDuplicate && !startsOver(events.slice(at), past, initial, isAnnounced)) continue;
@@ -170,14 +170,14 @@ class RunFacts {
   }
 
   addApplied({ happened }: LogEvent): void {
-    if (!("applied" in happened) || this.#applied.size >= MAX_REMEMBERED) return;
+    if (happened.kind !== "applied" || this.#applied.size >= MAX_REMEMBERED) return;
     const { index, node, text } = happened.applied;
     this.#applied.set(`${node}/${index}`, text);
   }
 
   /** Whether a node acts as if it had not applied a command, acknowledged an entry or cast a vote of this run. */
   isForgottenIn(event: LogEvent): boolean {
-    if ("applied" in event.happened) {
+    if (event.happened.kind === "applied") {
       const { index, node, text } = event.happened.applied;
       return (this.#applied.get(`${node}/${index}`) ?? text) !== text;
     }

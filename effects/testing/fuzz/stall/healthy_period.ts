@@ -36,8 +36,20 @@ export function findIn(
   const chosen = new Set(requests.map(({ sentBy }) => sentBy));
   const messages = run.all.filter((one) => chosen.has((one.request ?? one).sentBy));
   const events = messages.flatMap((one): readonly (LogEvent & { readonly quoted: number })[] => [
-    { node: one.from, at: one.sentMs, line: one.sentBy, quoted: one.line, happened: { sent: one.message } },
-    { node: one.to, at: one.arrivedMs, line: one.at, quoted: one.line, happened: { message: withRejectedIndex(one) } },
+    {
+      node: one.from,
+      at: one.sentMs,
+      line: one.sentBy,
+      quoted: one.line,
+      happened: { kind: "sent", sent: one.message },
+    },
+    {
+      node: one.to,
+      at: one.arrivedMs,
+      line: one.at,
+      quoted: one.line,
+      happened: { kind: "message", message: withRejectedIndex(one) },
+    },
   ]).filter(({ line }) => line < Infinity).sort((a, b) => a.line - b.line);
   return findFacts({
     format: "figure-2",

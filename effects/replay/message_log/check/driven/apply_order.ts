@@ -33,7 +33,7 @@ export class ApplyOrder {
 
   constructor(readonly events: Events, readonly indexOffset: number) {
     for (const { happened, line } of events) {
-      if (!("applied" in happened) || !COMMAND.test(happened.applied.text)) continue;
+      if (happened.kind !== "applied" || !COMMAND.test(happened.applied.text)) continue;
       const { index, node } = happened.applied;
       entryOf(this.#commands, index + indexOffset, () => ({ line, note: `node ${node} applies that command` }));
     }
@@ -82,7 +82,7 @@ export class ApplyOrder {
       this.#adapterOffset ??= adapterOffsetOf(this.events, this.indexOffset);
       this.#offer(this.#machineOf(message.to), message.snapshot.index + this.#adapterOffset);
     }
-    if (!("applied" in happened)) return null;
+    if (happened.kind !== "applied") return null;
     const { node, text } = happened.applied;
     const index = happened.applied.index + this.indexOffset;
     const machine = this.#machineOf(node);
@@ -129,7 +129,7 @@ export class ApplyOrder {
 function adapterOffsetOf(events: Events, indexOffset: number): number {
   const texts = new CommandTexts(events, String);
   for (const { happened } of events) {
-    if (!("applied" in happened) || !COMMAND.test(happened.applied.text)) continue;
+    if (happened.kind !== "applied" || !COMMAND.test(happened.applied.text)) continue;
     const { index, text } = happened.applied;
     return Number(texts.isEntry(index + indexOffset - 1, text) && !texts.isEntry(index + indexOffset, text));
   }

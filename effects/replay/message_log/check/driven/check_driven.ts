@@ -13,7 +13,7 @@ interface CheckedOrder {
 }
 
 export function checkOrder(events: Events, run: DrivenRun, indexOffset: number): CheckedOrder {
-  const hasExactAcks = !events.some(({ happened }) => "gap" in happened);
+  const hasExactAcks = !events.some(({ happened }) => happened.kind === "gap");
   const steps = [...events, ...run.facts].sort((a, b) => a.line - b.line);
   const applications = new ApplyOrder(events, indexOffset);
   const orders = [applications, ...run.isComplete ? [new TermOrder(hasExactAcks, refusesInOwnTerm(steps))] : []];

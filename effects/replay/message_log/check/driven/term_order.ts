@@ -11,7 +11,7 @@ import type { ProofLine } from "../../../checks/safety/rules.ts";
 import { type FoundViolation, violation } from "../../../checks/safety/violation.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { endOf } from "../../formats/foreign/pair_responses.ts";
-import { type LogEvent, peerMessageOf } from "../../events/log_event.ts";
+import { handlerReplyOf, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import type { Fact } from "../../formats/test_output/driven_run.ts";
 
 /** `isImplied` means that the term is that of a request, and that the answer as it is written has an earlier one. */
@@ -90,7 +90,7 @@ export class TermOrder {
     if (!message.type.endsWith("Response")) {
       link.term = Math.max(link.term, message.term);
       link.asked.add(`${message.type} ${message.term}`);
-      const reply = "reply" in event.happened ? event.happened.reply : undefined;
+      const reply = handlerReplyOf(event);
       if (reply !== undefined && reply.term < message.term) link.answeredEarlier.add(message.term);
     }
     switch (message.type) {

@@ -15,7 +15,7 @@ export function leaderOf(event: LogEvent): Reign | null {
   const { at, happened, line, node } = event;
   const message = messageOf(event);
   if (message !== null) return isFromLeader(message) ? { leader: message.from, term: message.term, line, at } : null;
-  const { role, term = 0, leader = 0 } = "status" in happened ? happened.status : {};
+  const { role, term = 0, leader = 0 } = happened.kind === "status" ? happened.status : {};
   return leader === 0 && role !== "leader" ? null : { leader: leader || node, term, line, at };
 }
 
@@ -37,23 +37,23 @@ export interface Campaign {
 export function campaignOf(event: LogEvent): Campaign | null {
   const { happened, node } = event;
   const message = messageOf(event);
-  const isDelivered = "message" in happened;
+  const isDelivered = happened.kind === "message";
   if (message?.type === "RequestVote" || message?.type === "RequestPreVote") {
     const { from: candidate, last, to, type } = message;
     const term = type === "RequestVote" ? message.term : 0;
     return { candidate, term, sign: `${type} ${to} ${isDelivered}`, request: { to, last, isDelivered } };
   }
-  if ("message" in happened && happened.message.type === "Campaign") {
+  if (happened.kind === "message" && happened.message.type === "Campaign") {
     return { candidate: node, term: 0, sign: "timeout" };
   }
   // In a recorded log, a node's vote for itself shows a campaign even if no request arrives anywhere.
-  if ("message" in happened && "granted" in happened.message && happened.message.from === node) {
+  if (happened.kind === "message" && "granted" in happened.message && happened.message.from === node) {
     return { candidate: node, term: 0, sign: `own ${happened.message.type}` };
   }
-  if ("remark" in happened && happened.remark.type === "refusedVote") {
+  if (happened.kind === "remark" && happened.remark.type === "refusedVote") {
     return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
   }
-  const { role, term = 0 } = "status" in happened ? happened.status : {};
+  const { role, term = 0 } = happened.kind === "status" ? happened.status : {};
   if (role !== "candidate" && role !== "preCandidate") return null;
   return { candidate: node, term: role === "candidate" ? term : 0, sign: role };
 }
@@ -69,12 +69,12 @@ export interface Vote {
 
 export function voteOf(event: LogEvent): Vote | null {
   const { happened, node } = event;
-  if ("remark" in happened && happened.remark.type === "refusedVote") {
+  if (happened.kind === "remark" && happened.remark.type === "refusedVote") {
     return { voter: node, candidate: happened.remark.peer, term: 0, verdict: happened.remark.why, isDelivered: false };
   }
   const message = messageOf(event);
   if (message?.type !== "RequestVoteResponse" && message?.type !== "RequestPreVoteResponse") return null;
   const { from: voter, granted, to: candidate, type } = message;
   const term = type === "RequestVoteResponse" ? message.term : 0;
-  return { voter, candidate, term, verdict: granted ? "granted" : "refused", isDelivered: "message" in happened };
+  return { voter, candidate, term, verdict: granted ? "granted" : "refused", isDelivered: happened.kind === "message" };
 }

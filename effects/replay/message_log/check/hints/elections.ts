@@ -132,28 +132,28 @@ class Elections {
     const reign = leaderOf(event);
     const campaign = campaignOf(event);
     const vote = voteOf(event);
-    const { isStart, role, term = 0, voters = [] } = "status" in happened ? happened.status : {};
+    const { isStart, role, term = 0, voters = [] } = happened.kind === "status" ? happened.status : {};
     // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
-    if (this.#isLeading && node === this.#leader && "status" in happened && role !== "leader") {
+    if (this.#isLeading && node === this.#leader && happened.kind === "status" && role !== "leader") {
       if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
       this.#isLeading = !isStart && role === undefined;
     }
     if (voters.length > 0) this.#voters = voters;
-    if ("state" in happened) this.#ownVoters.set(node, happened.state.configuration.voters);
+    if (happened.kind === "state") this.#ownVoters.set(node, happened.state.configuration.voters);
     if (reign !== null) this.#takeLeader(reign, event);
     if (campaign !== null) this.#takeCampaign(campaign, line);
     if (vote?.isDelivered) this.#noteLateness(vote, event);
     if (vote !== null) this.#takeVote(vote, line);
     const candidacy = this.outage.candidacies.get(node);
     if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
-    const remark = "remark" in happened ? happened.remark : null;
+    const remark = happened.kind === "remark" ? happened.remark : null;
     // A leader that was cut off may step down after its successor is elected.
     if (remark?.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
     if (remark?.type === "unreachable" && candidacy !== undefined) {
       const voter = this.#voter(candidacy, remark.peer);
       [voter.failed, voter.requestLine, candidacy.hasYielded] = [voter.failed + 1, line, false];
     }
-    const message = "message" in happened ? happened.message : null;
+    const message = happened.kind === "message" ? happened.message : null;
     if (message !== null && isFromPeer(message)) this.#reached.add(node);
     if (message !== null && isFromPeer(message) && !message.type.includes("PreVote")) {
       this.#seenTerms.set(node, Math.max(message.term, this.#seenTerms.get(node) ?? 0));
@@ -190,7 +190,7 @@ class Elections {
     if (message.type === "InstallSnapshot") this.#noteLog(message.to, message.snapshot);
     // The leader may hold entries of its term that it never delivered.
     this.#noteLog(leader, { index: Infinity, term });
-    if ("message" in event.happened && term >= (candidacies.get(message.to)?.term ?? Infinity)) {
+    if (event.happened.kind === "message" && term >= (candidacies.get(message.to)?.term ?? Infinity)) {
       candidacies.delete(message.to);
     }
   }

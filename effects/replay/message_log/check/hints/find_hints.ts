@@ -94,16 +94,16 @@ function outlineOf(events: Events): Outline {
   events.forEach((event) => {
     const { happened, node } = event;
     // A header states every voter, also those whose logs are not given.
-    if (!("state" in happened)) logged.add(node);
+    if (happened.kind !== "state") logged.add(node);
     if (!isHostInput(event)) addReign(reigns, event);
-    isPlain &&= "message" in happened ? happened.reply === undefined : "state" in happened;
+    isPlain &&= happened.kind === "message" ? happened.reply === undefined : happened.kind === "state";
   });
   return { logged, reigns, isPlain };
 }
 
 /** Whether the event is a tick or a host's report. They are half of a recorded log, and no finder reads them. */
 function isHostInput({ happened }: LogEvent): boolean {
-  if (!("message" in happened)) return false;
+  if (happened.kind !== "message") return false;
   const { type } = happened.message;
   return type === "Tick" || type === "Persisted" || type === "Applied";
 }
@@ -116,5 +116,5 @@ function showsAbsence({ events, format, gap, lossless }: LogGroup): boolean {
     events.some(({ at, line }, i) => at === null && i > 0 && line < events.get(i - 1).line);
   // Every handler of an RPC returns a response, so a log without any has left them out.
   return !isUnordered &&
-    events.some((event) => "remark" in event.happened || peerMessageOf(event)?.type.endsWith("Response"));
+    events.some((event) => event.happened.kind === "remark" || peerMessageOf(event)?.type.endsWith("Response"));
 }

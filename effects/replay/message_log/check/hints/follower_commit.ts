@@ -1,7 +1,7 @@
 // Finds followers that ignore `leaderCommit`. A node shows its commit index only once it leads.
 import type { NodeId } from "../../../../../core/entry.ts";
 import { FORMATS } from "../../events/format_traits.ts";
-import { peerMessageOf } from "../../events/log_event.ts";
+import { handlerReplyOf, peerMessageOf } from "../../events/log_event.ts";
 import { hasFailed, type NumberedGroup } from "./hint.ts";
 import type { FoundHint } from "./hint_facts.ts";
 
@@ -16,7 +16,7 @@ export function findCommitHints(group: NumberedGroup): readonly FoundHint[] {
   const found = new Map<NodeId, FoundHint>();
   let latestTerm = 0;
   for (const event of group.events) {
-    const [{ happened, line }, message] = [event, peerMessageOf(event)];
+    const [{ line }, message] = [event, peerMessageOf(event)];
     if (message?.type !== "Append" || message.term < latestTerm) continue;
     const { commit, entries, from, prev, term, to } = message;
     const [known, own] = [accepted.get(from), announced.get(from) ?? 0];
@@ -41,7 +41,7 @@ export function findCommitHints(group: NumberedGroup): readonly FoundHint[] {
     latestTerm = term;
     announced.set(from, Math.max(own, commit));
     const covered = Math.min(commit, prev.index + entries.length);
-    if ("reply" in happened && happened.reply?.isPositive && covered > (accepted.get(to)?.commit ?? 0)) {
+    if (handlerReplyOf(event)?.isPositive && covered > (accepted.get(to)?.commit ?? 0)) {
       accepted.set(to, { commit: covered, line });
     }
   }

@@ -9,7 +9,14 @@ import type { LazyList } from "../../../common/lazy_list.ts";
 import { isFromLeader, isFromPeer } from "../../../common/message_origin.ts";
 import { pushTo } from "../../../common/push_to.ts";
 import { HeldEntries } from "../../../common/held_entries.ts";
-import { type Events, type LogEvent, type LogGroup, messageOf, type Reply } from "../../events/log_event.ts";
+import {
+  type Events,
+  handlerReplyOf,
+  type LogEvent,
+  type LogGroup,
+  messageOf,
+  type Reply,
+} from "../../events/log_event.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { hasFailed, type NumberedGroup } from "./hint.ts";
 import type { FoundHint, HintFacts, WrongRejectionKind } from "./hint_facts.ts";
@@ -65,7 +72,7 @@ function callsByNode(events: Events): ReadonlyMap<NodeId, LazyList<Call>> {
 }
 
 function callOf({ happened, line }: LogEvent): Call | null {
-  if (!("message" in happened) || happened.reply === undefined || !isFromPeer(happened.message)) return null;
+  if (happened.kind !== "message" || happened.reply === undefined || !isFromPeer(happened.message)) return null;
   return happened.message.type === "RequestPreVote" ? null : { request: happened.message, reply: happened.reply, line };
 }
 
@@ -93,14 +100,16 @@ class Run {
         entryOf(this.candidates, message.term, () => new Set()).add(message.from);
         if (message.term < (this.firstCampaign?.term ?? Infinity)) this.firstCampaign = message;
       }
-      if (message.type === "InstallSnapshot" && "message" in happened) pushTo(this.snapshots, message.to, event.line);
+      if (message.type === "InstallSnapshot" && happened.kind === "message") {
+        pushTo(this.snapshots, message.to, event.line);
+      }
       if (isFromLeader(message)) this.leaders.set(message.term, message.from);
       if (message.type === "Append") {
         for (const { index, term } of message.entries) {
           if (term === message.term) entryOf(this.written, message.from, () => [])[index] ??= term;
         }
       }
-      const reply = "message" in happened ? happened.reply : undefined;
+      const reply = handlerReplyOf(event);
       if (message.type === "RequestVoteResponse" ? message.granted : isFromLeader(message)) {
         entryOf(this.supported, isFromLeader(message) ? message.from : message.to, () => new Set()).add(message.term);
       }
@@ -264,7 +273,7 @@ function checkVotes(node: NodeId, calls: LazyList<Call>, run: Run, report: Repor
 
 /** A handler that trims its request before it is logged misplaces the entries of only some appends. */
 function checkEntryIndexes({ events }: LogGroup, report: Report): void {
-  const hasRepeat = ({ happened }: LogEvent): boolean => "gap" in happened && happened.gap === "repeatedEntries";
+  const hasRepeat = ({ happened }: LogEvent): boolean => happened.kind === "gap" && happened.gap === "repeatedEntries";
   const lengthOf = (event: LogEvent): number => {
     const message = messageOf(event);
     return message?.type === "Append" ? message.entries.length : 0;
@@ -277,7 +286,7 @@ function checkEntryIndexes({ events }: LogGroup, report: Report): void {
       !events.some((one) => lengthOf(one) > 1 && !hasRepeat(one));
     report({ kind: "index-repeated", hasFollowed, dependsOnLength }, 1, 0, [[repeated.line, "the append"]]);
   }
-  const misplaced = events.filter(({ happened }) => "gap" in happened && happened.gap === "misplacedEntries");
+  const misplaced = events.filter(({ happened }) => happened.kind === "gap" && happened.gap === "misplacedEntries");
   if (misplaced.length === 0) return;
   const appends = events.map(messageOf).filter((message) => message?.type === "Append" && message.entries.length > 0);
   if (2 * misplaced.length <= appends.length) return;

@@ -83,7 +83,7 @@ function needlessCampaignFinder(group: LogGroup, starts: readonly Reign[]): Find
       for (let i = Math.max(0, begun - 2); i < begun; i++) addToReign(reigns[i], event, group, campaigns);
       const message = peerMessageOf(event);
       if (message?.type === "RequestVote") campaigns.set(message.from, message.term);
-      isSilent &&= !("sent" in event.happened && event.happened.sent.type === "Heartbeat");
+      isSilent &&= !(event.happened.kind === "sent" && event.happened.sent.type === "Heartbeat");
     },
     finish: () => findNeedlessCampaigns(group, reigns, isSilent),
   };
@@ -262,9 +262,11 @@ function frequentElectionFinder(group: LogGroup, starts: readonly Reign[]): Find
   let slow = 0;
   const take = (event: LogEvent): void => {
     const { at, happened, line } = event;
-    if ("remark" in happened && happened.remark.type === "slow") slow = line;
+    if (happened.kind === "remark" && happened.remark.type === "slow") slow = line;
     // Restarts and transfers explain the elections that follow them.
-    if (("status" in happened && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") changes = [];
+    if ((happened.kind === "status" && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") {
+      changes = [];
+    }
     const reign = reigns.get(line);
     const first = changes.at(0)?.at ?? null;
     if (reign === undefined) return;

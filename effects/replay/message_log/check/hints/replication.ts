@@ -143,18 +143,18 @@ class Leader {
 
   take({ at, happened, line, node }: LogEvent): void {
     this.#now = at ?? NaN;
-    if ("status" in happened && node === this.id) {
+    if (happened.kind === "status" && node === this.id) {
       const { isStart, role = "leader" } = happened.status;
       this.#hasSteppedDown ||= isStart === true || role !== "leader";
-    } else if ("remark" in happened && node === this.id) {
+    } else if (happened.kind === "remark" && node === this.id) {
       const { remark } = happened;
       if (remark.type === "unreachable") this.#follower(remark.peer).failedCalls.add(line);
       if (remark.type === "reachable") this.#follower(remark.peer).failedCalls.reset();
+    } else if (happened.kind === "sent" && node === this.id) {
+      const { sent } = happened;
+      if (isFromLeader(sent) && sent.term === this.term) this.#takeSend(sent, this.#follower(sent.to), line);
     }
-    if ("sent" in happened && isFromLeader(happened.sent) && node === this.id && happened.sent.term === this.term) {
-      this.#takeSend(happened.sent, this.#follower(happened.sent.to), line);
-    }
-    if (!("message" in happened)) return;
+    if (happened.kind !== "message") return;
     const { message } = happened;
     if (message.type === "Propose" && node === this.id) this.#unsent.add(line);
     if (!isFromPeer(message)) return;

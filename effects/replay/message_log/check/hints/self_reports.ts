@@ -19,9 +19,11 @@ export function findComplaints(group: LogGroup): readonly FoundHint[] {
   const open = new Map<Remark["type"], LogEvent>();
   for (const event of group.events) {
     const { happened } = event;
-    if ("remark" in happened) open.set(happened.remark.type, event);
+    if (happened.kind === "remark") open.set(happened.remark.type, event);
     if (leaderOf(event) !== null) open.clear();
-    if ("status" in happened && campaignOf(event)?.candidate === open.get("notVoter")?.node) open.delete("notVoter");
+    if (happened.kind === "status" && campaignOf(event)?.candidate === open.get("notVoter")?.node) {
+      open.delete("notVoter");
+    }
   }
   return [...open].flatMap(([type, { line, node }]): readonly FoundHint[] => {
     const kind = COMPLAINTS[type];
@@ -36,11 +38,11 @@ export function findLostDataHints(group: LogGroup): readonly FoundHint[] {
   const emptied = new Map<NodeId, { readonly line: number; readonly quotes: readonly Quote[] }>();
   const confirmed = new Map<NodeId, readonly Quote[]>();
   for (const { happened, line, node } of group.events) {
-    if ("remark" in happened && happened.remark.type === "lostEntries" && !confirmed.has(node)) {
+    if (happened.kind === "remark" && happened.remark.type === "lostEntries" && !confirmed.has(node)) {
       const before = emptied.get(node)?.quotes ?? [[started.get(node) ?? 0, "it starts"]];
       confirmed.set(node, [...before, [line, "its log lacks entries that it acknowledged"]]);
     }
-    if (!("status" in happened)) continue;
+    if (happened.kind !== "status") continue;
     const { isStart, last, leader, role, term = 0 } = happened.status;
     const earlier = shown.get(node);
     if (isStart) started.set(node, line);

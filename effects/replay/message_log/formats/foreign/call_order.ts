@@ -7,7 +7,7 @@ import type { GapKind } from "../../../checks/safety/gaps.ts";
 import { LazyList } from "../../../common/lazy_list.ts";
 import { HeldEntries } from "../../../common/held_entries.ts";
 import { entryOf } from "../../../common/entry_of.ts";
-import { type Events, type LogEvent, messageOf } from "../../events/log_event.ts";
+import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../../events/log_event.ts";
 import { endOf } from "./pair_responses.ts";
 
 /** What one follower has shown in one leader's term. */
@@ -25,7 +25,8 @@ export function withOrderChecked(events: Events): Events {
   for (const event of events) {
     const gap = order.take(event);
     if (gap !== null) {
-      return LazyList.concat([events, LazyList.of([{ node: 0, at: null, line: event.line, happened: { gap } }])]);
+      const last: LogEvent = { node: 0, at: null, line: event.line, happened: { kind: "gap", gap } };
+      return LazyList.concat([events, LazyList.of([last])]);
     }
   }
   return events;
@@ -65,8 +66,8 @@ class CallOrder {
     );
     const [prev, last] = [message.type === "Append" ? message.prev.index : 0, endOf(message)];
     if (last > prev) this.#maxIndex = Math.max(this.#maxIndex, last);
-    const reply = "message" in happened ? happened.reply : undefined;
-    if ("sent" in happened && last > Math.max(prev, progress.received)) {
+    const reply = handlerReplyOf(event);
+    if (happened.kind === "sent" && last > Math.max(prev, progress.received)) {
       progress.uncertain = Math.min(progress.uncertain, Math.max(prev, progress.received) + 1);
     }
     if (!reply?.isPositive || !reply.isOnSameLine) return null;
@@ -90,14 +91,14 @@ class CallOrder {
 export function showsUnsentEntry(events: Events): boolean {
   const [led, held] = [new Set<string>(), new HeldEntries()];
   return events.some((event) => {
-    const [{ happened }, message] = [event, messageOf(event)];
+    const message = messageOf(event);
     if (message?.type !== "Append" && message?.type !== "RequestVote") return false;
     const { from, term, to } = message;
     const lacks = (node: NodeId, entry: EntryId): boolean =>
       entry.term > 0 && !led.has(`${node} ${entry.term}`) && !held.has(node, entry);
     if (message.type === "RequestVote") return lacks(from, message.last);
     led.add(`${from} ${term}`);
-    if ("reply" in happened && happened.reply?.isPositive === false) return false;
+    if (handlerReplyOf(event)?.isPositive === false) return false;
     for (const entry of message.entries) held.add(to, entry);
     return lacks(to, message.prev);
   });

@@ -72,14 +72,14 @@ export class EtcdLogReader {
     [rule`became (follower|pre-candidate|candidate|leader) at term ${NUMBER}`, ({ node }, [role, term]) => {
       const status = { role: ROLES[role], term: Number(term) };
       this.roles.set(node, status);
-      return [{ node, happened: { status } }];
+      return [{ node, happened: { kind: "status", status } }];
     }],
     [
       rule`(?:elected leader|changed leader from [\da-f]{1,20} to) ${ID} at term ${NUMBER}`,
       (
         { idOf, node },
         [leader, term],
-      ) => [{ node, happened: { status: { leader: idOf(leader), term: Number(term) } } }],
+      ) => [{ node, happened: { kind: "status", status: { leader: idOf(leader), term: Number(term) } } }],
     ],
     [
       rule`${POSITION} sent ${VOTE} request to ${ID} at term ${NUMBER}`,
@@ -113,14 +113,14 @@ export class EtcdLogReader {
       ({ idOf, node }, [, , candidate]) => [refusal(node, idOf(candidate), "leader")],
     ],
     [rule`stepped down to follower since quorum is not active`, ({ node }) => [
-      { node, happened: { remark: { type: "lostQuorum" } } },
-      { node, happened: { status: { role: "follower", reason: "its quorum is not active" } } },
+      { node, happened: { kind: "remark", remark: { type: "lostQuorum" } } },
+      { node, happened: { kind: "status", status: { role: "follower", reason: "its quorum is not active" } } },
     ]],
     [
       rule`\[term ${NUMBER}\] received MsgTimeoutNow from ${ID}`,
       ({ idOf, node }, [term, from]) => [{
         node,
-        happened: { message: { type: "TimeoutNow", from: idOf(from), to: node, term: Number(term) } },
+        happened: { kind: "message", message: { type: "TimeoutNow", from: idOf(from), to: node, term: Number(term) } },
       }],
     ],
     [rule`switched to configuration voters=\(([\da-f ]{1,999})\)`, ({ idOf, node }, [list]) => {
@@ -128,7 +128,7 @@ export class EtcdLogReader {
       const isDecimal = (id: string): boolean => !/[a-f]/.test(list) && id.length > 6;
       const ids = list.match(/[\da-f]{1,20}/g) ?? [];
       const voters = ids.map((id) => idOf(isDecimal(id) ? BigInt(id).toString(16) : id));
-      return [{ node, happened: { status: { voters } } }];
+      return [{ node, happened: { kind: "status", status: { voters } } }];
     }],
   ];
 
@@ -136,7 +136,9 @@ export class EtcdLogReader {
   read(text: string, number: number): readonly Reading[] | null {
     if (!KEYWORDS.test(text)) return null;
     const [, type] = WARNINGS.find(([pattern]) => pattern.test(text)) ?? [];
-    if (type !== undefined) return this.#latest === 0 ? null : [{ node: this.#latest, happened: { remark: { type } } }];
+    if (type !== undefined) {
+      return this.#latest === 0 ? null : [{ node: this.#latest, happened: { kind: "remark", remark: { type } } }];
+    }
     const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
     const lineOf = (self: string | undefined): Line | null => {
       const name = raftId ?? self;
@@ -172,7 +174,7 @@ export class EtcdLogReader {
     this.#starts.set(node, { index, line: number });
     this.#lost.delete(node);
     const log = Number.isNaN(commit + index + lastTerm) ? {} : { commit, last: { index, term: lastTerm } };
-    return [{ node, happened: { status: { isStart: true, term, ...log } } }];
+    return [{ node, happened: { kind: "status", status: { isStart: true, term, ...log } } }];
   }
 
   #readVote(
@@ -185,14 +187,17 @@ export class EtcdLogReader {
     const request = voteRequest(isPreVote, from, node, term, last);
     const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
     const readings: Reading[] = [
-      { node, happened: { message: request } },
-      { node, happened: { sent: { type, from: node, to: from, term: granted ? request.term : term, granted } } },
+      { node, happened: { kind: "message", message: request } },
+      {
+        node,
+        happened: { kind: "sent", sent: { type, from: node, to: from, term: granted ? request.term : term, granted } },
+      },
     ];
     const isStale = isNewer(own, last);
     if (!granted && (isStale || !isPreVote)) readings.push(refusal(node, from, isStale ? "log" : "voted"));
     if (granted && isStale && !isPreVote) {
       const facts = { kind: "stale-vote", node, term, candidate: from, held: own, last } as const;
-      readings.push({ node, happened: { violation: violation(number, facts) } });
+      readings.push({ node, happened: { kind: "violation", violation: violation(number, facts) } });
     }
     return readings;
   }
@@ -206,8 +211,8 @@ export class EtcdLogReader {
     const facts = { kind: "loss-reported", node, acked: commit, lastIndex: last } as const;
     const start = { line: this.#starts.get(node)?.line ?? 0, note: "the node starts" };
     return [
-      { node, happened: { remark: { type: "lostEntries" } } },
-      { node, happened: { violation: violation(line, facts, [start]) } },
+      { node, happened: { kind: "remark", remark: { type: "lostEntries" } } },
+      { node, happened: { kind: "violation", violation: violation(line, facts, [start]) } },
     ];
   }
 }
@@ -249,7 +254,7 @@ function voteRequest(isPreVote: boolean, from: NodeId, to: NodeId, term: number,
 }
 
 function sentRequest({ idOf, node, text }: Line, to: string, term: number, last: EntryId): Reading {
-  return { node, happened: { sent: voteRequest(saysPreVote(text), node, idOf(to), term, last) } };
+  return { node, happened: { kind: "sent", sent: voteRequest(saysPreVote(text), node, idOf(to), term, last) } };
 }
 
 function receivedVote({ idOf, node, text }: Line, voter: string, term: number, granted: boolean): readonly Reading[] {
@@ -257,9 +262,9 @@ function receivedVote({ idOf, node, text }: Line, voter: string, term: number, g
   const message: PeerMessage = saysPreVote(text)
     ? { type: "RequestPreVoteResponse", from, to: node, term: granted ? term + 1 : term, granted }
     : { type: "RequestVoteResponse", from, to: node, term, granted };
-  return from === node ? [] : [{ node, happened: { message } }];
+  return from === node ? [] : [{ node, happened: { kind: "message", message } }];
 }
 
 function refusal(node: NodeId, peer: NodeId, why: RefusalReason): Reading {
-  return { node, happened: { remark: { type: "refusedVote", peer, why } } };
+  return { node, happened: { kind: "remark", remark: { type: "refusedVote", peer, why } } };
 }

@@ -21,17 +21,20 @@ export function translateTraceEvent(
   const node = idOf(textField(event, "nid") ?? "");
   const [state, fields] = [structField(event, "state"), structField(event, "msg")];
   if (node === 0 || state === undefined) throw MALFORMED;
-  if (name === "InitState") return { node, happened: { marker: "start" } };
+  if (name === "InitState") return { node, happened: { kind: "marker", marker: "start" } };
   if (name === "BecomeLeader") {
     // To the checker, a heartbeat without a receiver is just a claim to lead.
     const term = integerField(state, "term");
-    return { node, happened: { sent: { type: "Heartbeat", from: node, to: 0, term, commit: 0, read: O.none } } };
+    return {
+      node,
+      happened: { kind: "sent", sent: { type: "Heartbeat", from: node, to: 0, term, commit: 0, read: O.none } },
+    };
   }
   const message = fields === undefined ? null : messageOf(fields, idOf);
   if (message === null || !("to" in message)) return null;
   return name.startsWith("Receive")
-    ? { node: message.to, happened: { message } }
-    : { node, happened: { sent: message } };
+    ? { node: message.to, happened: { kind: "message", message } }
+    : { node, happened: { kind: "sent", sent: message } };
 }
 
 function messageOf(fields: Fields, idOf: (text: string) => NodeId): Message | null {

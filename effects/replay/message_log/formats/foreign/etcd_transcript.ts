@@ -102,9 +102,13 @@ export class TranscriptReader {
     const found = translateMessage(fields, (text) => text === "None" ? 0 : this.#idOfHex(text));
     if (found === null) return [];
     const { message, node } = found;
-    if (fate === "delivered") return [{ node, line, happened: { message } }];
+    if (fate === "delivered") return [{ node, line, happened: { kind: "message", message } }];
     if (!isFromPeer(message)) return [];
-    return [{ node: message.from, line, happened: { sent: message, ...fate === "dropped" && { isDropped: true } } }];
+    return [{
+      node: message.from,
+      line,
+      happened: { kind: "sent", sent: message, ...fate === "dropped" && { isDropped: true } },
+    }];
   }
 }
 

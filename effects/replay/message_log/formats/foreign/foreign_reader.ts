@@ -164,7 +164,10 @@ export class ForeignReader implements EventReader {
 
   #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
     const own = readOwnDelivery(text);
-    if (own !== null) return this.#count("raftfold", own, own.filter(({ happened }) => "message" in happened).length);
+    if (own !== null) {
+      const deliveries = own.filter(({ happened }) => happened.kind === "message");
+      return this.#count("raftfold", own, deliveries.length);
+    }
     const wasOpen = this.#transcript.isOpen;
     const described = this.#transcript.read(text, this.#line);
     if (described !== null) return this.#count("etcd-transcript", described, wasOpen ? 0 : 1);
@@ -187,7 +190,7 @@ export class ForeignReader implements EventReader {
     // Whether the log has deliveries is decided when its RPCs are resolved.
     this.#hasDeliveries = true;
     const node = rpc.stage === "sent" || rpc.stage === "failed" ? rpc.from : rpc.to;
-    return this.#count("figure-2", [{ node, happened: { rpc } }], messagesIn(rpc));
+    return this.#count("figure-2", [{ node, happened: { kind: "rpc", rpc } }], messagesIn(rpc));
   }
 
   #readRpc(text: string, objects: readonly Struct[], depth: number): LoggedRpc | null {
@@ -233,7 +236,7 @@ export class ForeignReader implements EventReader {
       const event = translateTraceEvent(fields, idOf);
       if (event === null) this.skippedLines++;
       this.#messageFormat = "etcd-trace";
-      return event === null ? [] : this.#count("etcd-trace", [event], "message" in event.happened ? 1 : 0);
+      return event === null ? [] : this.#count("etcd-trace", [event], event.happened.kind === "message" ? 1 : 0);
     }
     const sender = text.includes("Sending from") ? RAFT_RS_SEND.exec(text)?.[1] : undefined;
     // Every logger of raft-rs has the node's id, so a line without it is incomplete.
@@ -243,8 +246,10 @@ export class ForeignReader implements EventReader {
     const format = isEtcd ? "etcd" : sender !== undefined || text.includes("msg_type: ") ? "raft-rs" : "tinykv";
     if (found === null) return this.#count(format, [], 1);
     const { message, node } = found;
-    if (sender === undefined) return this.#count(format, [{ node, happened: { message } }], 1);
-    const sent = isFromPeer(message) ? [{ node: message.from, happened: { sent: this.#withTerm(message) } }] : [];
+    if (sender === undefined) return this.#count(format, [{ node, happened: { kind: "message", message } }], 1);
+    const sent: readonly Reading[] = isFromPeer(message)
+      ? [{ node: message.from, happened: { kind: "sent", sent: this.#withTerm(message) } }]
+      : [];
     return this.#count(format, sent, 1);
   }
 
@@ -259,7 +264,7 @@ export class ForeignReader implements EventReader {
     // TinyKV's `MsgHup` has no type, so it fits every protobuf format.
     if (this.#messageFormat === null || this.#messageFormat === "tinykv") this.#messageFormat = format;
     this.#messageLines += messages;
-    this.#hasDeliveries ||= readings.some(({ happened }) => "message" in happened);
+    this.#hasDeliveries ||= readings.some(({ happened }) => happened.kind === "message");
     return readings;
   }
 
@@ -277,11 +282,13 @@ export class ForeignReader implements EventReader {
     // Tests set roles directly, and solutions adapt etcd's lines freely. Only a start is still certain.
     if (this.#messageFormat === "tinykv" || this.#messageFormat === "figure-2" || this.isGoTest) {
       const { happened, node } = readings[0] ?? {};
-      if (happened === undefined || !("status" in happened) || !happened.status.isStart) return null;
-      return [{ node, happened: { marker: happened.status.term === 0 ? "start" : "restart" } }];
+      if (happened?.kind !== "status" || !happened.status.isStart) return null;
+      return [{ node, happened: { kind: "marker", marker: happened.status.term === 0 ? "start" : "restart" } }];
     }
     // The messages that these lines mention have lines of their own.
-    return readings.filter(({ happened }) => !("sent" in happened || ("message" in happened && this.#hasDeliveries)));
+    return readings.filter(({ happened }) =>
+      !(happened.kind === "sent" || (happened.kind === "message" && this.#hasDeliveries))
+    );
   }
 
   /** Small ids are decimal in a log that also has whole messages, and otherwise stay as they are written. */

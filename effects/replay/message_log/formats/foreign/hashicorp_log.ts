@@ -87,7 +87,9 @@ export class HashicorpLogReader {
     const name = labelled ?? inSentence;
     const peer = (): NodeId => servers[0] ?? this.#servers.get(name) ?? this.#idOf(name);
     const hasPeer = servers.length > 0 || name !== undefined;
-    const remark = (remark: Remark): readonly Reading[] => [{ node: this.#nodeOf(source), happened: { remark } }];
+    const remark = (remark: Remark): readonly Reading[] => {
+      return [{ node: this.#nodeOf(source), happened: { kind: "remark", remark } }];
+    };
     if (excluded !== undefined) return remark({ type: "notVoter" });
     if (quorum !== undefined) return remark({ type: "lostQuorum" });
     if (refusal !== undefined && hasPeer) {
@@ -100,14 +102,16 @@ export class HashicorpLogReader {
     const candidates = [...source.candidates].filter(([, own]) => own === term);
     if (candidates.length !== 1 || term === 0) return [];
     const [[node]] = candidates;
-    if (won !== undefined && !source.isShared) return [{ node, happened: { status: { role: "leader", term } } }];
+    if (won !== undefined && !source.isShared) {
+      return [{ node, happened: { kind: "status", status: { role: "leader", term } } }];
+    }
     const id = self === undefined ? undefined : /\bid"?[=:]"?([^\s",]{1,255})/.exec(rest)?.[1];
     if (id !== undefined) this.#servers.set(id, node);
     if (granted === undefined || !hasPeer) return [];
     const isPreVote = /^pre/i.test(granted);
-    if (peer() === node) return isPreVote ? [] : [{ node, happened: { status: { term, vote: node } } }];
+    if (peer() === node) return isPreVote ? [] : [{ node, happened: { kind: "status", status: { term, vote: node } } }];
     const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
-    return [{ node, happened: { message: { type, from: peer(), to: node, term, granted: true } } }];
+    return [{ node, happened: { kind: "message", message: { type, from: peer(), to: node, term, granted: true } } }];
   }
 
   #readRole(source: Source, role: string, text: string, term: number): readonly Reading[] {
@@ -122,15 +126,17 @@ export class HashicorpLogReader {
     if (role === "candidate") {
       if (address !== undefined && source.candidates.size < 100) source.candidates.set(node, term);
       // The line also announces a pre-vote, so the node may never enter that term.
-      return [{ node, happened: { status: term === 0 ? { role } : { role, soughtTerm: term } } }];
+      return [{ node, happened: { kind: "status", status: term === 0 ? { role } : { role, soughtTerm: term } } }];
     }
-    if (role === "leader") return [{ node, happened: { status: wonTerm === 0 ? { role } : { role, term: wonTerm } } }];
+    if (role === "leader") {
+      return [{ node, happened: { kind: "status", status: wonTerm === 0 ? { role } : { role, term: wonTerm } } }];
+    }
     const voters = source.starting;
     source.starting = null;
     const started = voters === null ? {} : { isStart: true as const, ...voters.length > 0 && { voters } };
     const leader = /\bleader(?:-address)?(?:"?[=:] ?"?)([^\s",)]{1,255})/i.exec(text)?.[1];
     const follows = leader === undefined || leader.includes("=") ? {} : { leader: this.#idOf(leader) };
-    return [{ node, happened: { status: { role: "follower", ...started, ...follows } } }];
+    return [{ node, happened: { kind: "status", status: { role: "follower", ...started, ...follows } } }];
   }
 
   #nodeOf(source: Source): NodeId {

@@ -46,7 +46,7 @@ export function inputsFor(
   message: Message,
   usesPreVote: boolean,
 ): readonly Input[] {
-  const deliver = (message: Message): Input => ({ node, happened: { message } });
+  const deliver = (message: Message): Input => ({ node, happened: { kind: "message", message } });
   // With PreVote, a timeout need not start a new term. The vote request shows when one does.
   if (message.type === "Beat" || (message.type === "Campaign" && !usesPreVote)) return [deliver(message)];
   // Membership stays fixed, so configuration changes become ordinary entries.
@@ -63,7 +63,7 @@ export function inputsFor(
 function inferCause(sender: Node, message: PeerMessage): readonly Input[] {
   const { commit, configuration, id, log, role, term } = sender;
   if (message.type === "RequestVote" && message.term > term) {
-    const campaign: Input = { node: id, happened: { message: { type: "Campaign" } } };
+    const campaign: Input = { node: id, happened: { kind: "message", message: { type: "Campaign" } } };
     if (role !== "leader" && message.term === term + 1) return [campaign];
     // The node stepped down or passed through terms that left no trace.
     const first = Math.max(log.first, log.last.index - MAX_ENTRIES);
@@ -72,7 +72,7 @@ function inferCause(sender: Node, message: PeerMessage): readonly Input[] {
       ...follower(id, configuration.voters, message.term - 1, tail),
       commit: Math.max(commit, first - 1),
     };
-    return [{ node: id, happened: { state, isInferred: true } }, campaign];
+    return [{ node: id, happened: { kind: "state", state, isInferred: true } }, campaign];
   }
   if (message.type !== "Append" || role !== "leader" || message.term !== term) return [];
   const length = message.prev.index + message.entries.length - log.last.index;
@@ -82,7 +82,7 @@ function inferCause(sender: Node, message: PeerMessage): readonly Input[] {
     { length },
     (_, i) => proposal(message.entries[message.entries.length - length + i]?.data ?? NO_BYTES),
   );
-  return [{ node: id, happened: { message: { type: "Propose", ticket: 0, entries } } }];
+  return [{ node: id, happened: { kind: "message", message: { type: "Propose", ticket: 0, entries } } }];
 }
 
 /** Rewrites harmless differences in convention that would make the reducer drop or refuse the message. */

@@ -6,7 +6,7 @@ import type { Reading } from "./fields.ts";
 import { Message } from "../native/message.ts";
 
 const START = /^\{"from":\d,"to":(\d),"raftfold":\[/;
-const UNREADABLE: Reading = { node: 0, happened: { marker: "unreadable" } };
+const UNREADABLE: Reading = { node: 0, happened: { kind: "marker", marker: "unreadable" } };
 
 /** Each part is the JSON of a message, or of something else that may hide one. */
 export function formatOwnDelivery(from: NodeId, to: NodeId, parts: readonly string[]): string {
@@ -32,7 +32,7 @@ export function readOwnDelivery(line: string): readonly Reading[] | null {
     const decoded = Message.decode(part);
     if (E.isLeft(decoded) || !("to" in decoded.right)) return [UNREADABLE];
     return decoded.right.to === Number(receiver)
-      ? [{ node: decoded.right.to, happened: { message: decoded.right } }]
+      ? [{ node: decoded.right.to, happened: { kind: "message", message: decoded.right } }]
       : [];
   });
 }

@@ -9,6 +9,7 @@ import { LazyList } from "../../../common/lazy_list.ts";
 import { pushTo } from "../../../common/push_to.ts";
 import {
   type Events,
+  type Happened,
   isUnreadable,
   type LogEvent,
   MIN_CONCATENATED_EVENTS,
@@ -46,7 +47,7 @@ export interface ResolvedRpcs {
 }
 
 function rpcOf({ happened }: LogEvent): LoggedRpc | undefined {
-  return "rpc" in happened ? happened.rpc : undefined;
+  return happened.kind === "rpc" ? happened.rpc : undefined;
 }
 
 function rpcsIn(runs: readonly Events[]): Rpcs {
@@ -94,7 +95,7 @@ export function resolveRpcs(
     return { events: translated, hasInexactTerms };
   });
   const used = LazyList.concat(rpcs);
-  const voters = LazyList.concat(runs).map(({ happened }) => "voters" in happened ? happened.voters : null);
+  const voters = LazyList.concat(runs).map(({ happened }) => happened.kind === "voters" ? happened.voters : null);
   const isAllUsed = used.length === all.length;
   return {
     runs: translations.map(({ events }) => events),
@@ -156,9 +157,11 @@ function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: StatedBase
       if (!rpc?.omitsTerm) return event;
       const { request } = rpc;
       if (request?.type === "Append") {
-        return hidesPrev ? { ...event, happened: { rpc: { ...rpc, ...withoutPosition(request) } } } : event;
+        return hidesPrev
+          ? { ...event, happened: { kind: "rpc", rpc: { ...rpc, ...withoutPosition(request) } } }
+          : event;
       }
-      return hidesLast ? { ...event, happened: { rpc: { ...rpc, gap: "noLastEntry" } } } : event;
+      return hidesLast ? { ...event, happened: { kind: "rpc", rpc: { ...rpc, gap: "noLastEntry" } } } : event;
     })
   );
 }
@@ -181,7 +184,9 @@ function resolveOmissions(events: Events, showsPrev: boolean, isDriven: boolean)
     if (rpc?.omitsPrev && !showsPrev) return unreadable(event.line);
     if (rpc?.gap !== "noLastEntry" || rpc.request === null || !startsEmpty) return event;
     const { gap: _, ...whole } = rpc;
-    return (firstTerms.get(rpc.from) ?? Infinity) < rpc.request.term ? event : { ...event, happened: { rpc: whole } };
+    return (firstTerms.get(rpc.from) ?? Infinity) < rpc.request.term
+      ? event
+      : { ...event, happened: { kind: "rpc", rpc: whole } };
   });
 }
 
@@ -321,7 +326,7 @@ class Translation {
   readonly #changes: ReadonlyMap<number, readonly EntryId[]>;
 
   constructor(logged: Events, base: IndexBase, packer: EventPacker) {
-    const events = logged.filter(({ happened }) => "rpc" in happened);
+    const events = logged.filter(({ happened }) => happened.kind === "rpc");
     this.#lines = events.map(({ line }) => line);
     const isOrdered = !isGroupedByNode(events);
     const rpcs = withPreVotesMarked(events.map(rpcOf) as Rpcs, isOrdered);
@@ -349,7 +354,7 @@ class Translation {
     let next = 0;
     const start = packer.events.length;
     for (const event of logged) {
-      for (const one of "rpc" in event.happened ? this.#translate(event, next++) : [event]) packer.push(one);
+      for (const one of event.happened.kind === "rpc" ? this.#translate(event, next++) : [event]) packer.push(one);
     }
     this.events = packer.events.slice(start);
   }
@@ -357,26 +362,38 @@ class Translation {
   #translate({ at: time, line }: LogEvent, at: number): readonly LogEvent[] {
     const rpc = this.#rpcs.get(at);
     const { from, gap, isIncomplete, isSequential, request, response, stage, to } = rpc;
-    const event = (node: number, happened: LogEvent["happened"]): LogEvent => ({ node, at: time, line, happened });
+    const event = (node: number, happened: Happened): LogEvent => ({ node, at: time, line, happened });
     if (request === null) return response === null ? [] : this.#translateResponse(at, response, event);
     const isAfterCall = (stage === "failed" || stage === "returned") && !isSequential;
     const remarks = [
-      ...(this.#changes.get(at) ?? []).map((possibleChange) => event(0, { possibleChange })),
+      ...(this.#changes.get(at) ?? []).map((possibleChange) => event(0, { kind: "possibleChange", possibleChange })),
       ...isIncomplete ? [unreadable(line)] : [],
-      ...[isAfterCall ? "afterCall" as const : gap].flatMap((gap) => gap === undefined ? [] : [event(0, { gap })]),
+      ...[isAfterCall ? "afterCall" as const : gap].flatMap((gap) =>
+        gap === undefined ? [] : [event(0, { kind: "gap", gap })]
+      ),
     ];
-    if (stage === "sent") return [event(from, { sent: request }), ...remarks];
+    if (stage === "sent") return [event(from, { kind: "sent", sent: request }), ...remarks];
     if (stage === "failed") {
-      return [event(from, { sent: request }), event(from, { remark: { type: "unreachable", peer: to } }), ...remarks];
+      return [
+        event(from, { kind: "sent", sent: request }),
+        event(from, { kind: "remark", remark: { type: "unreachable", peer: to } }),
+        ...remarks,
+      ];
     }
     const answer = response ?? (this.#responses[at] < 0 ? null : this.#rpcs.get(this.#responses[at]).response);
-    const happened = answer === null
-      ? { message: request }
-      : { message: request, reply: replyOf(request, answer, response !== null) };
+    const happened: Happened = answer === null
+      ? { kind: "message", message: request }
+      : { kind: "message", message: request, reply: replyOf(request, answer, response !== null) };
     if (response === null) return [{ node: to, at: time, line, happened, causeLine: this.#sendOf(rpc) }, ...remarks];
     return [
       event(to, happened),
-      { node: from, at: time, line, happened: { message: answerTo(request, response, rpc.isChunk) }, writer: to },
+      {
+        node: from,
+        at: time,
+        line,
+        happened: { kind: "message", message: answerTo(request, response, rpc.isChunk) },
+        writer: to,
+      },
       ...checkTerms(request, response, line).map((found) => ({ ...event(to, found), writer: to })),
       ...remarks,
     ];
@@ -389,7 +406,7 @@ class Translation {
   #translateResponse(
     at: number,
     response: RpcResponse,
-    event: (node: number, happened: LogEvent["happened"]) => LogEvent,
+    event: (node: number, happened: Happened) => LogEvent,
   ): readonly LogEvent[] {
     const [rpc, pairing] = [this.#rpcs.get(at), this.#pairings[at]];
     const { from, stage, to } = rpc;
@@ -400,16 +417,21 @@ class Translation {
       ? this.#unpairedAnswer(rpc, response, pairing)
       : answerTo(request, response, paired?.isChunk, pairing?.index);
     if (message === null) return [unreadable(this.#lines.get(at))];
-    if (stage === "sent") return [event(from, { sent: message })];
+    if (stage === "sent") return [event(from, { kind: "sent", sent: message })];
     const causeLine = this.#sendOf(rpc) ?? (asked < 0 ? undefined : this.#lines.get(asked));
     const possibleVotes = rpc.id !== undefined && request !== null ? [] : response.mayVoteIn ?? [];
     const isUnsure = pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint);
     return [
-      Object.assign(event(to, { message }), { causeLine }),
+      Object.assign(event(to, { kind: "message", message }), { causeLine }),
       ...request === null ? [] : checkTerms(request, response, this.#lines.get(at)).map((one) => event(to, one)),
-      ...possibleVotes.map((term) => ({ ...event(to, { possibleVote: { from, to, term } }), writer: to })),
-      ...isUnsure ? [event(0, { gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true })] : [],
-      ...this.#possibleDuplicates.has(at) ? [event(0, { gap: "possibleDuplicate" })] : [],
+      ...possibleVotes.map((term) => ({
+        ...event(to, { kind: "possibleVote", possibleVote: { from, to, term } }),
+        writer: to,
+      })),
+      ...isUnsure
+        ? [event(0, { kind: "gap", gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true })]
+        : [],
+      ...this.#possibleDuplicates.has(at) ? [event(0, { kind: "gap", gap: "possibleDuplicate" })] : [],
     ];
   }
 
@@ -437,7 +459,7 @@ function rpcsAfterUnreadable(events: Events): ReadonlySet<number> {
   const positions = new Set<number>();
   let count = 0;
   for (const event of events) {
-    if ("rpc" in event.happened) count++;
+    if (event.happened.kind === "rpc") count++;
     else if (isUnreadable(event)) positions.add(count);
   }
   return positions;
@@ -488,9 +510,9 @@ function checkTerms(
   request: RpcRequest,
   { term, verdict }: RpcResponse,
   line: number,
-): readonly LogEvent["happened"][] {
+): readonly Happened[] {
   const isObeyed = verdict && term > request.term && (request.type === "Append" || request.type === "RequestVote");
-  return isObeyed ? [{ violation: requestOfOldTerm(request, term, line) }] : [];
+  return isObeyed ? [{ kind: "violation", violation: requestOfOldTerm(request, term, line) }] : [];
 }
 
 /** The response to `request`. A positive one counts for the request's term, whichever term it carries. */

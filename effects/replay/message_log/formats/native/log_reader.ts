@@ -12,7 +12,7 @@ import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts
 import type { JsonCodec } from "../../../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../../events/statements.ts";
 import { SUPPORTED_FORMATS } from "../../events/format_traits.ts";
-import type { EventReader, Interruption, LineOrigin, LogEvent } from "../../events/log_event.ts";
+import type { EventReader, Happened, Interruption, LineOrigin, LogEvent } from "../../events/log_event.ts";
 import {
   decodeLine,
   type DiskMode,
@@ -255,7 +255,7 @@ export class LogReader implements EventReader {
     this.#noteStart(node);
     this.firstMessageLine ||= this.#line;
     this.messages++;
-    return { node, at: hasTime ? at : null, line: this.#line, happened: { message } };
+    return { node, at: hasTime ? at : null, line: this.#line, happened: { kind: "message", message } };
   }
 
   #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
@@ -283,7 +283,7 @@ export class LogReader implements EventReader {
     this.headers.push({ line: this.#line, states, starts: new Map() });
     return states.map((state) => ({
       ...this.#stateEvent(state, null),
-      ...isRepeated && { happened: { state, isRepeated } },
+      ...isRepeated && { happened: { kind: "state", state, isRepeated } },
     }));
   }
 
@@ -306,7 +306,9 @@ export class LogReader implements EventReader {
     this.#noteStart(id);
     this.firstMessageLine ||= this.#line;
     this.messages++;
-    for (let i = 0; i < count; i++) events.push({ node: id, at, line: this.#line, happened: { message } });
+    for (let i = 0; i < count; i++) {
+      events.push({ node: id, at, line: this.#line, happened: { kind: "message", message } });
+    }
     return events;
   }
 
@@ -395,7 +397,8 @@ export class LogReader implements EventReader {
 
   #stateEvent(state: Node, at: number | null): LogEvent {
     const isHandwritten = !this.#hasRecordedHeader && !this.skipsText;
-    return { node: state.id, at, line: this.#line, happened: isHandwritten ? { state, isHandwritten } : { state } };
+    const happened: Happened = isHandwritten ? { kind: "state", state, isHandwritten } : { kind: "state", state };
+    return { node: state.id, at, line: this.#line, happened };
   }
 
   #unwrap<A>(result: Either<string, A>): A {

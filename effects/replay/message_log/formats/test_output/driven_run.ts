@@ -102,7 +102,7 @@ export function withLine(
     if (id !== undefined) run.terms.set(id, message.term);
   }
   const isUnknown = events.every(isUnreadable);
-  const isAppend = events.some(({ happened }) => "rpc" in happened && "commit" in (happened.rpc.request ?? {}));
+  const isAppend = events.some(({ happened }) => happened.kind === "rpc" && "commit" in (happened.rpc.request ?? {}));
   // Even a bare `true` may be a vote or an acknowledgement.
   if (isUnknown && (/term/i.test(text) || !COMMAND.test(text))) markUnknown(run, line);
   if (isUnknown || (isAppend && SNAPSHOT_FIELD.test(text))) {

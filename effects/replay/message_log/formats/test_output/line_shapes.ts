@@ -31,17 +31,17 @@ export class LineShapes {
   readonly #shapes = new Map<string, Shape>();
 
   learn(line: string, { happened }: LogEvent, format: LogFormat): void {
-    if ("rpc" in happened) {
+    if (happened.kind === "rpc") {
       const { form, request, stage } = happened.rpc;
-      const kind = `${form} ${request?.type} ${stage}`;
-      if (!this.#shapes.has(kind)) this.#shapes.set(kind, { ...shapeOf(line), form });
+      const key = `${form} ${request?.type} ${stage}`;
+      if (!this.#shapes.has(key)) this.#shapes.set(key, { ...shapeOf(line), form });
       return;
     }
-    const message = "message" in happened ? happened.message : "sent" in happened ? happened.sent : null;
-    const kind = Object.keys(happened)[0] + (message?.type ?? ("status" in happened ? happened.status.role : ""));
-    if ("marker" in happened || this.#shapes.has(kind)) return;
-    const isMessage = (message !== null || "step" in happened) && !FORMATS[format].isDefaultLog;
-    this.#shapes.set(kind, { ...shapeOf(line), ...!isMessage && { names: [] } });
+    const message = happened.kind === "message" ? happened.message : happened.kind === "sent" ? happened.sent : null;
+    const key = happened.kind + (message?.type ?? (happened.kind === "status" ? happened.status.role : ""));
+    if (happened.kind === "marker" || this.#shapes.has(key)) return;
+    const isMessage = (message !== null || happened.kind === "step") && !FORMATS[format].isDefaultLog;
+    this.#shapes.set(key, { ...shapeOf(line), ...!isMessage && { names: [] } });
   }
 
   /** Whether an RPC of this form could be the remains of one in another form. */

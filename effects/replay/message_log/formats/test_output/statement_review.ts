@@ -52,7 +52,7 @@ export class StatementReview {
     this.#hasStatements = true;
     if (fields.length > 0) this.#unclearLists.set(line, list);
     if (mayBeLabelled) this.#labelled.add(line);
-    if (!("applied" in happened)) return;
+    if (happened.kind !== "applied") return;
     const { text } = happened.applied;
     if (INCOMPLETE.test(text) || depthOf(text) > 0 || text.search(ADDRESS) >= 0) this.#incomplete.push(line);
     else this.#lastCommand = { line, indent: indentOf(prefix) };
@@ -83,8 +83,8 @@ export class StatementReview {
     const evidence = events.every(isStatement) && all.length > logged.length ? all : events;
     this.#swap = findSwap(events, evidence, testLines, names.nameOf);
     if (this.#swap === "none") return events;
-    this.#swapped = [...events.filter(({ happened }) => "applied" in happened).map(({ line }) => line)];
-    return this.#swap === "confirmed" ? events.filter(({ happened }) => !("applied" in happened)) : events;
+    this.#swapped = [...events.filter(({ happened }) => happened.kind === "applied").map(({ line }) => line)];
+    return this.#swap === "confirmed" ? events.filter(({ happened }) => happened.kind !== "applied") : events;
   }
 
   #loggerKeys(): ReadonlySet<string> {
@@ -102,13 +102,13 @@ export class StatementReview {
     const usesBase64 = [...nodes].some((name) => PADDED_BASE64.test(name));
     const isNode = (word: string): boolean => nodes.has(word) || (usesBase64 && PADDED_BASE64.test(word));
     const resolved = (event: LogEvent): LogEvent | null => {
-      if ("applied" in event.happened) {
+      if (event.happened.kind === "applied") {
         const { applied } = event.happened;
         if (this.#labelled.has(event.line) && !isNode(nameOf(applied.node))) return null;
-        return { ...event, happened: { applied: { ...applied, loggerKeys } } };
+        return { ...event, happened: { kind: "applied", applied: { ...applied, loggerKeys } } };
       }
       const list = this.#unclearLists.get(event.line);
-      if (list === undefined || !("voters" in event.happened)) return event;
+      if (list === undefined || event.happened.kind !== "voters") return event;
       const { fields = [], happened } = votersOf(list, idOf, isNode);
       return happened !== null && fields.every((key) => loggerKeys.has(key)) ? { ...event, happened } : null;
     };
@@ -172,7 +172,7 @@ function nodeNamesIn(events: Events, nameOf: NodeNames["nameOf"]): ReadonlySet<s
   const appliers = new Set<string>();
   for (const event of events) {
     for (const id of namedNodesOf(event)) named.add(nameOf(id));
-    if ("applied" in event.happened) appliers.add(nameOf(event.happened.applied.node));
+    if (event.happened.kind === "applied") appliers.add(nameOf(event.happened.applied.node));
   }
   // A label is the same on every line, or stands among numbered nodes.
   const areNames = appliers.size > 1 && ![...appliers].some((name) => /^\d+$/.test(name));

@@ -34,14 +34,14 @@ export function findSwap(
   const texts = new CommandTexts(evidence, nameOf);
   const samples: Sample[] = [];
   for (const { happened, line } of events) {
-    if (!("applied" in happened)) continue;
+    if (happened.kind !== "applied") continue;
     if (!/^\d+$/.test(nameOf(happened.applied.node))) return "none";
     if (samples.push({ applied: happened.applied, line }) === MAX_SAMPLES) break;
   }
   const names = new Set<string>();
   let hasVoters = false;
   for (const event of evidence) {
-    hasVoters ||= "voters" in event.happened;
+    hasVoters ||= event.happened.kind === "voters";
     for (const id of namedNodesOf(event)) names.add(nameOf(id));
   }
   if (names.size > 0 && !samples.every(({ applied }) => names.has(String(applied.index)))) return "none";
@@ -80,7 +80,7 @@ function orderShowsSwap(events: Events, nameOf: (id: NodeId) => string): boolean
   let isEarlyAsWritten = false;
   for (const event of events) {
     for (const { index } of entriesIn(event)) sent.add(index);
-    if (!("applied" in event.happened)) continue;
+    if (event.happened.kind !== "applied") continue;
     const { applied } = event.happened;
     const swappedIndex = Number(nameOf(applied.node));
     if (!sent.has(swappedIndex)) return false;

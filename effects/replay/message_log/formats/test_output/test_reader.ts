@@ -216,7 +216,7 @@ export class TestReader {
       text.includes("Test") && LAB_START.test(text) ||
       (ASSERTION.test(text) && /\b(?:want|expected|got)\b/i.test(text)) || FAILURE_REPORT.test(text);
     const events = reader.take(isTestLine ? "(a test's line)" : text, this.#origin);
-    const isLogging = events.some(({ happened }) => "rpc" in happened && happened.rpc.form !== "loose");
+    const isLogging = events.some(({ happened }) => happened.kind === "rpc" && happened.rpc.form !== "loose");
     if (isLogging && this.#current !== null) this.#logging.add(this.#current);
     if (events.at(-1)?.line !== this.#line || CRASH.test(text)) this.#readOtherLine(text);
     // Nearly every line holds one whole message.
@@ -243,7 +243,7 @@ export class TestReader {
   /** A line that is not a whole call may be debug output, or the remains of a call. */
   #withResemblance(events: readonly LogEvent[], text: string): readonly LogEvent[] {
     const [first] = events;
-    const isDoubtful = "rpc" in first.happened
+    const isDoubtful = first.happened.kind === "rpc"
       ? this.#shapes.hasOtherForm(first.happened.rpc.form)
       : first.resembles !== undefined;
     const forms = isDoubtful ? this.#shapes.resembled(text).flatMap(({ form }) => form ?? []) : [];
@@ -419,7 +419,10 @@ export class TestReader {
     return events.map((event) => {
       const message = peerMessageOf(event);
       if (message === null || (message.from !== UNNAMED && message.to !== UNNAMED)) return event;
-      return { ...event, happened: { message: { ...message, from: rename(message.from), to: rename(message.to) } } };
+      return {
+        ...event,
+        happened: { kind: "message", message: { ...message, from: rename(message.from), to: rename(message.to) } },
+      };
     });
   }
 
@@ -445,14 +448,14 @@ export class TestReader {
     const events = kind === "after"
       ? this.#reader.take("", this.#origin)
       : this.#readMessage(text.slice(0, text.indexOf("raft-")) + rest, node, kind === "sent");
-    const [message = null] = events.flatMap(({ happened }) => "message" in happened ? [happened.message] : []);
+    const [message = null] = events.flatMap(({ happened }) => happened.kind === "message" ? [happened.message] : []);
     const isLost = kind !== "after" &&
       (rest.trim() === "" || this.#reader.latestLines?.at(-1)?.isUnknown || events.some(isUnreadable));
     if (kind === "sent") {
       if (message !== null) this.sends++;
       if (message === null || !isFromPeer(message)) return isLost ? [unreadable(line)] : [];
       open?.sent.push({ message, line });
-      return [{ node, at: events[0].at, line, happened: { sent: message } }];
+      return [{ node, at: events[0].at, line, happened: { kind: "sent", sent: message } }];
     }
     if (kind === "after") this.#steps.delete(node);
     if (printed === undefined || isLost || (kind === "after" && rest.includes("{"))) {
@@ -464,11 +467,13 @@ export class TestReader {
     if (kind === "after") {
       if (open === undefined || open.message === null) return [];
       const step = new PrintedStep(node, open.message, open, state, line);
-      return [{ node, at: null, line, happened: { step } }];
+      return [{ node, at: null, line, happened: { kind: "step", step } }];
     }
     this.#steps.set(node, { before: state, line, message, input, sent: [], nested: 0 });
     const isRebuilt = previous !== undefined && previous !== state && isBehind(stateOf(state), stateOf(previous));
-    return isRebuilt ? [{ node, at: null, line, happened: { marker: "newCluster" } }, ...events] : events;
+    return isRebuilt
+      ? [{ node, at: null, line, happened: { kind: "marker", marker: "newCluster" } }, ...events]
+      : events;
   }
 }
 

@@ -32,8 +32,8 @@ export class AppliedLines {
   }
 
   add(text: string, line: number): void {
-    const happened = statementOf(text, Number)?.happened ?? null;
-    const applied = happened !== null && "applied" in happened ? happened.applied : null;
+    const happened = statementOf(text, Number)?.happened;
+    const applied = happened?.kind === "applied" ? happened.applied : null;
     if (applied === null || !Number.isSafeInteger(applied.node) || applied.node < 1) {
       return void this.ignored.push(line);
     }

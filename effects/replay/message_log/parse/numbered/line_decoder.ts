@@ -27,7 +27,9 @@ export class LineDecoder {
     // Before a node's first step, the reader assumes a state.
     const event = this.reader.take(text, plainLine(text, line)).at(-1);
     if (event !== undefined) {
-      return "state" in event.happened ? { ...event, happened: { state: event.happened.state } } : event;
+      return event.happened.kind === "state"
+        ? { ...event, happened: { kind: "state", state: event.happened.state } }
+        : event;
     }
     const { file, line: at } = this.#options.locate(line);
     throw new RecordingError({ file, at, unit: "line" }, "a numbered line must be a header, a state or a message");

@@ -20,7 +20,7 @@ export function logsOfStretches(file: number, stretches: readonly Stretch[], pac
       continue;
     }
     const used = header.filter((event) => starts.get(event.node) === stateOf(event));
-    const isResumed = header.some(({ happened }) => "isRepeated" in happened);
+    const isResumed = header.some(({ happened }) => happened.kind === "state" && happened.isRepeated);
     // Every pass reads these events, and `LazyList.concat` would search for each.
     const { length } = used;
     const events = new LazyList(length + rows.length, (i) => i < length ? used[i] : packed.get(rows[i - length]));

@@ -40,7 +40,7 @@ export function* readNumbered(names: readonly string[], context: ScanContext): P
   }
   const { files, recorders, scans } = yield* scanFiles(parts, context);
   for (const { after: { number, recorder }, applied, line } of scans.flatMap(({ statements }) => statements)) {
-    recorder.addStatement(number, { node: 0, at: null, line, happened: { applied } });
+    recorder.addStatement(number, { node: 0, at: null, line, happened: { kind: "applied", applied } });
   }
   const ordered = new Map([...recorders].map(([id, lines]) => [id, inOrder(lines, files)]));
   const gapLines = [...ordered.values()].flatMap(({ gaps }) => gaps.map(({ line }) => line));

@@ -73,7 +73,7 @@ export class RecorderLines {
     this.#rows.push(this.packer.length);
     if (!endsLikeRecordedHeader(text)) {
       const event = decoder.event(text, line);
-      if ("state" in event.happened) this.#states.add(number);
+      if (event.happened.kind === "state") this.#states.add(number);
       this.packer.push(event);
       this.#nodes.push(event.node);
       return event.node;
