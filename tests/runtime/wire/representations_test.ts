@@ -79,7 +79,9 @@ Deno.test("packed events keep every field, with and without a store", () => {
   for (const hasStore of [false, true]) {
     assertForEachField(survives((messages) => {
       const packer = new EventPacker(hasStore ? new MessageStore(Infinity) : null);
-      for (const message of messages) packer.push({ node: 1, at: null, line: 1, happened: { message } });
+      for (const message of messages) {
+        packer.push({ node: 1, at: null, line: 1, happened: { kind: "message", message } });
+      }
       return [...packer.events].map(({ happened }) => Reflect.get(happened, "message"));
     }));
   }
