@@ -29,6 +29,25 @@ function padded({ command, reply }: PagedCounter["codec"], bytes: number): Paged
   return { command: { encode, decode: (data) => command.decode(data.subarray(0, -bytes)) }, reply };
 }
 
+/** The size of the state, and whether node 3 may delete its own copy. */
+interface Premise {
+  /** The size of the state as a share of node 3's volume. Above 0.5, an old and a new state do not fit together. */
+  readonly stateShare: number;
+  /** The size of the state divided by the size of its snapshot. */
+  readonly stateToSnapshot: number;
+  /** Whether node 3 may delete its outdated state to make room, as RaftKV does. */
+  readonly isDiscardable: boolean;
+}
+
+/** The snapshot is as large as the state, so node 3 has no room for it and declines it. */
+const SNAPSHOT_TOO_LARGE: Premise = { stateShare: 0.56, stateToSnapshot: 1, isDiscardable: false };
+
+/** The snapshot fits beside the old state, but loading it fills the volume unless that state is deleted first. */
+const LOAD_FILLS_VOLUME: Premise = { stateShare: 0.56, stateToSnapshot: 1.97, isDiscardable: true };
+
+/** The old state, the snapshot and the new state fit together, with little room to spare. */
+const LOAD_BARELY_FITS: Premise = { stateShare: 0.33, stateToSnapshot: 1.2, isDiscardable: false };
+
 /** Three nodes, of which only node 3 has a small volume. */
 class Outage {
   readonly cluster: Cluster;
@@ -47,9 +66,9 @@ class Outage {
   /** The zeros that follow each encoded command. */
   paddingBytes = 0;
 
-  constructor(fullShare: number, ratio: number, isDiscardable: boolean, seed = 1) {
-    const stateBytes = Math.floor(fullShare * CAPACITY);
-    this.layout = { stateBytes, snapshotBytes: stateBytes / ratio, isDiscardable };
+  constructor({ isDiscardable, stateShare, stateToSnapshot }: Premise, seed = 1) {
+    const stateBytes = Math.floor(stateShare * CAPACITY);
+    this.layout = { stateBytes, snapshotBytes: stateBytes / stateToSnapshot, isDiscardable };
     this.cluster = new Cluster(3, seed);
     this.random = seededRandom(seed);
   }
@@ -150,7 +169,11 @@ for (let seed = 1; seed <= times(200, 9); seed++) {
   Deno.test(`a returning follower catches up, at the latest with the space that it asks for (seed ${seed})`, async () => {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
-    await using outage = new Outage(0.3 + 0.6 * random.next(), RATIOS[seed % RATIOS.length], below(4) > 0, seed);
+    await using outage = new Outage({
+      stateShare: 0.3 + 0.6 * random.next(),
+      stateToSnapshot: RATIOS[seed % RATIOS.length],
+      isDiscardable: below(4) > 0,
+    }, seed);
     const { cluster, layout } = outage;
     await outage.begin(below(2) === 0 ? [1] : [1, 2], below(4) === 0);
     for (let kills = below(4); kills > 0 && cluster.nodes.has(3); kills--) {
@@ -179,13 +202,13 @@ for (let seed = 1; seed <= times(200, 9); seed++) {
 }
 
 Deno.test("after a load has filled the volume, a follower deletes its outdated state and catches up", async () => {
-  await using outage = new Outage(0.56, 1.97, true);
+  await using outage = new Outage(LOAD_FILLS_VOLUME);
   await outage.begin();
   assertEquals([await outage.catchesUp(), outage.machines[3].restores], [true, 2]);
 });
 
 Deno.test("a follower also deletes an outdated state that it has found at its start", async () => {
-  await using outage = new Outage(0.56, 1.97, true);
+  await using outage = new Outage(LOAD_FILLS_VOLUME);
   await outage.begin();
   await outage.killDuringLoad(2);
   await outage.start(3);
@@ -193,19 +216,20 @@ Deno.test("a follower also deletes an outdated state that it has found at its st
 });
 
 Deno.test("a snapshot that just fits beside a user's own state is loaded at once", async () => {
-  await using outage = new Outage(4, 1, false);
+  await using outage = new Outage({ stateShare: 4, stateToSnapshot: 1, isDiscardable: false });
   outage.disks[3].resize(2.16 * outage.layout.stateBytes);
   await outage.begin();
   assertEquals([await outage.catchesUp(), outage.machines[3].restores], [true, 1]);
 });
 
-for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load", 1.97, 1]] as const) {
+for (const [what, premise] of [["has declined", SNAPSHOT_TOO_LARGE], ["could not load", LOAD_FILLS_VOLUME]] as const) {
   Deno.test(`a change must not make the quorum depend on a follower that ${what} its snapshot`, async () => {
-    await using outage = new Outage(0.56, ratio, restores > 0);
+    await using outage = new Outage(premise);
+    const triesToLoad = premise === LOAD_FILLS_VOLUME;
     const { cluster, layout } = outage;
     await outage.begin();
     if (layout.isDiscardable) Object.assign(layout, { stateBytes: CAPACITY }); // Deleting the old state does not help.
-    assertEquals([await outage.catchesUp(5_000), outage.machines[3].restores > 0], [false, restores > 0]);
+    assertEquals([await outage.catchesUp(5_000), outage.machines[3].restores > 0], [false, triesToLoad]);
     for (const [asked, removed] of [[1, 2], [2, 2], [2, 1]]) {
       const error = left(await cluster.waitFor(cluster.node(asked).changeMembers({ remove: [removed] })));
       assertMatch(JSON.stringify(error), /InvalidChange.*no room for the snapshot/);
@@ -218,7 +242,7 @@ for (const [what, ratio, restores] of [["has declined", 1, 0], ["could not load"
 Deno.test("a slow link does not make a follower that declines its snapshot count for the quorum of a change", async () => {
   // The change arrives at different moments of an offer.
   for (const waitMs of [8_000, 8_370, 8_710, 9_130]) {
-    await using outage = new Outage(0.56, 1, false);
+    await using outage = new Outage(SNAPSHOT_TOO_LARGE);
     const { cluster } = outage;
     await outage.begin();
     cluster.network.set({ minDelayMs: 250, maxDelayMs: 250 }, { from: 1, to: 3 });
@@ -230,7 +254,7 @@ Deno.test("a slow link does not make a follower that declines its snapshot count
 
 for (const phase of ["receives", "resumes", "loads"]) {
   Deno.test(`a follower counts for the quorum of a change while it ${phase} a snapshot that fits`, async () => {
-    await using outage = new Outage(0.5, 4, false);
+    await using outage = new Outage({ stateShare: 0.5, stateToSnapshot: 4, isDiscardable: false });
     const { cluster, layout } = outage;
     if (phase !== "loads") {
       cluster.network.set({ snapshotBytesPerMs: layout.snapshotBytes / 4_000 }, { from: 1, to: 3 });
@@ -251,7 +275,7 @@ for (const phase of ["receives", "resumes", "loads"]) {
 }
 
 Deno.test("a change does not wait for the snapshot of a follower that has room for it", async () => {
-  await using outage = new Outage(0.2, 1, false);
+  await using outage = new Outage({ stateShare: 0.2, stateToSnapshot: 1, isDiscardable: false });
   const { cluster } = outage;
   cluster.network.setFilter((_from, _to, { type }) => type !== "SnapshotChunk"); // No offer arrives.
   await outage.begin();
@@ -264,7 +288,7 @@ Deno.test("a change does not wait for the snapshot of a follower that has room f
 });
 
 Deno.test("a leader's pause between offers ends as soon as the follower has room", async () => {
-  await using outage = new Outage(0.56, 1, false);
+  await using outage = new Outage(SNAPSHOT_TOO_LARGE);
   const { cluster } = outage;
   await outage.begin();
   const failures = (): number => cluster.node(1).status().counters.snapshotsFailed;
@@ -278,7 +302,7 @@ Deno.test("a leader's pause between offers ends as soon as the follower has room
 });
 
 Deno.test("a follower whose repair does not fit asks for room, and rarely for another snapshot", async () => {
-  await using outage = new Outage(0.56, 1, true);
+  await using outage = new Outage({ ...SNAPSHOT_TOO_LARGE, isDiscardable: true });
   const { cluster } = outage;
   await outage.begin([]);
   assert(await outage.catchesUp(), outage.log);
@@ -295,7 +319,7 @@ Deno.test("a follower whose repair does not fit asks for room, and rarely for an
 });
 
 Deno.test("a follower whose repair does not fit still completes the quorum, until its backlog is full", async () => {
-  await using outage = new Outage(4, 1, true);
+  await using outage = new Outage({ stateShare: 4, stateToSnapshot: 1, isDiscardable: true });
   const { cluster } = outage;
   Object.assign(outage, { maxBacklogBytes: 2 * MIB, paddingBytes: MIB / 8 });
   outage.disks[3].resize(16 * MIB);
@@ -318,7 +342,7 @@ Deno.test("a follower whose repair does not fit still completes the quorum, unti
 
 // The part that the follower has stored lowers its free space, so the leader's estimate says that it lacks room.
 Deno.test("the pause after a broken transfer does not grow while the follower accepts the snapshot", async () => {
-  await using outage = new Outage(0.4, 1, false);
+  await using outage = new Outage({ stateShare: 0.4, stateToSnapshot: 1, isDiscardable: false });
   const { cluster: { clock, network }, layout } = outage;
   let [chunkAt, isBroken] = [0, false];
   network.setFilter((_from, _to, { type }) => {
@@ -341,7 +365,7 @@ Deno.test("the pause after a broken transfer does not grow while the follower ac
 
 // Over TCP, each offer of a snapshot opens a connection, so the leader rarely has a report from the latest one.
 Deno.test("a new connection does not make a follower without room count for the quorum of a change", async () => {
-  await using outage = new Outage(0.56, 1, false);
+  await using outage = new Outage(SNAPSHOT_TOO_LARGE);
   const { cluster } = outage;
   await outage.begin();
   await cluster.clock.advance(3_000);
@@ -354,7 +378,7 @@ Deno.test("a new connection does not make a follower without room count for the 
 });
 
 Deno.test("a follower counts for the quorum of a change once it has caught up, however full its volume is", async () => {
-  await using outage = new Outage(0.56, 1.97, true);
+  await using outage = new Outage(LOAD_FILLS_VOLUME);
   await outage.begin();
   assert(await outage.catchesUp(), outage.log);
   right(await outage.cluster.waitFor(outage.cluster.node(1).changeMembers({ remove: [1] })));
@@ -364,7 +388,7 @@ Deno.test("a follower counts for the quorum of a change once it has caught up, h
 releaseTest(
   "a follower without room keeps its state and its log's size, rarely retries, and never gives up",
   async () => {
-    await using outage = new Outage(0.56, 1.97, true);
+    await using outage = new Outage(LOAD_FILLS_VOLUME);
     const { cluster, machines } = outage;
     await outage.begin();
     cluster.network.cut(2, 3); // No majority is then known to have a newer state.
@@ -381,7 +405,7 @@ releaseTest(
 );
 
 Deno.test("a follower that has lost an acknowledged snapshot elects no node that lacks it, and serves no read", async () => {
-  await using outage = new Outage(0.33, 1.2, false);
+  await using outage = new Outage(LOAD_BARELY_FITS);
   const { cluster } = outage;
   await outage.begin();
   // Only nodes 1 and 3 store the next write.
@@ -404,7 +428,7 @@ Deno.test("a follower that has lost an acknowledged snapshot elects no node that
 });
 
 Deno.test("a new leader's complete log is not applied on top of an outdated state", async () => {
-  await using outage = new Outage(0.33, 1.2, false);
+  await using outage = new Outage(LOAD_BARELY_FITS);
   await outage.begin([1]);
   await outage.killDuringLoad(5);
   await outage.cluster.stop(1);
@@ -413,7 +437,7 @@ Deno.test("a new leader's complete log is not applied on top of an outdated stat
 });
 
 Deno.test("without peers, a directory that has lost its snapshot is left unchanged", async () => {
-  await using outage = new Outage(0.33, 1.2, false);
+  await using outage = new Outage(LOAD_BARELY_FITS);
   await outage.begin();
   await outage.killDuringLoad(5);
   const files = outage.disks[3].list("data");
@@ -424,7 +448,7 @@ Deno.test("without peers, a directory that has lost its snapshot is left unchang
 });
 
 Deno.test("a state that is ahead of everything that the log has lost is not taken for an outdated one", async () => {
-  await using outage = new Outage(0.33, 1.2, false);
+  await using outage = new Outage(LOAD_BARELY_FITS);
   await outage.begin();
   await outage.killDuringLoad(5);
   await outage.start(3);
