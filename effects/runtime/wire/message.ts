@@ -61,7 +61,7 @@ const APPLIED = MESSAGE_TYPES.code("Applied");
 /** Added to the tag of a message that has at least one of its flags. */
 const FLAGGED = 128;
 
-/** The byte that precedes a message with each extra. With flags, the tags 126 and 127 would equal them, so are unused. */
+/** The byte that announces each extra. No message may have the tag 126 or 127, because `FLAGGED` would give these. */
 const PREFIXES: Readonly<Record<Extra, number>> = { moveReason: 255, among: 254 };
 
 const IDS = list(VARINT);

@@ -15,10 +15,13 @@ const MAX_HINTS = 5;
 /** The number of groups of a failed test that are searched for hints, starting with the latest. */
 const MAX_ROWS = 10;
 
-/** Servers show these problems for no good reason, even in a test that passes. */
+/**
+ * The hints that are shown even for a test that passes. A test's partitions and restarts explain most other hints, but
+ * not why a follower campaigns while heartbeats reach it, or why a node loses entries that it has acknowledged.
+ */
 const ALWAYS_SHOWN: readonly string[] = ["campaigns-despite-heartbeats", "lost-data"];
 
-/** These describe what a host's mistake has led to, and blame no code of the reducer. */
+/** The hints that are shown beside a host's mistake. They describe its consequences, and do not blame the reducer. */
 const SHOWN_TO_HOSTS: readonly string[] = ["split-votes", "no-quorum", "lost-data"];
 
 /** No working solution has these deviations by design, so they count even if tests pass with them. */
@@ -34,7 +37,7 @@ const TELLING: readonly DeviationKind[] = [
 /** The test in `docs/guides/tinykv.md` that asserts nothing and leaves all checking to replay. */
 const PROBE = /^TestProbe\//;
 
-/** A node that is being removed may ignore a few heartbeats. */
+/** The missed timer resets that a passing test needs for a hint. A node that is being removed may miss a few. */
 const MIN_TIMER_DEVIATIONS = 50;
 
 /** A test that checks one step reports it within the lines of that step's messages. */
