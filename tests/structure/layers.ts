@@ -77,6 +77,7 @@ const REPLAY_LAYERS = [
   "message_log/join/",
   "message_log/check/",
   "message_log/report/",
+  "message_log/prepare/",
   "message_log/",
   "open/",
   "timeline/",

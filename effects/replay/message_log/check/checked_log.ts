@@ -83,7 +83,7 @@ export interface LogLines {
    * then count the steps of the whole run.
    */
   readonly isJoined: boolean;
-  /** Whether they were joined or rotated, so that only `locate` gives the line of an event. */
+  /** Whether the lines of events may differ from those in the files, so that only `locate` gives the latter. */
   readonly isRenumbered: boolean;
 }
 

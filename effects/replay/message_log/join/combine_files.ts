@@ -21,14 +21,20 @@ export interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
   readonly placeOf: MergedFiles["placeOf"];
 }
 
-/** Numbers the lines of the files one after the other, and merges their events. */
-export function combineFiles(files: readonly ParsedFile[], offsets: readonly number[]): CombinedFiles {
+/** For each file, the number of lines in the files before it. */
+export function offsetsOf(files: readonly ParsedFile[]): readonly number[] {
+  let total = 0;
+  return files.map(({ lines }) => (total += lines) - lines);
+}
+
+/** Counts the lines of unnumbered files one after the other, and merges their events. */
+export function combineFiles(files: readonly ParsedFile[]): CombinedFiles {
   const [{ events, log: { index }, reader }] = files;
-  if (files.some(({ numbered }) => numbered !== undefined)) return combineNumbered(files);
   // A native log has neither tests nor RPCs.
   if (reader instanceof LogReader && files.length === 1) {
     return combineRuns({ runs: [{ events, missing: [] }], placeOf: (line) => ({ file: index, line }) });
   }
+  const offsets = offsetsOf(files);
   const filled = fillSections(files.map(({ events, output }, i) => ({
     events: i === 0 ? events : events.map((event) => shifted(event, offsets[i])),
     output,
@@ -45,7 +51,7 @@ export function combineFiles(files: readonly ParsedFile[], offsets: readonly num
  * The checks compare line numbers, and numbered lines may be saved in any order. Without a header, no fold can show that
  * a node keeps running across a test's line, so each test is a run.
  */
-function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
+export function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
   const all = LazyList.concat(files.map(({ events }) => events));
   const places = LazyList.concat(files.map(({ events, log }) => events.map(({ line }) => ({ file: log.index, line }))));
   const events = all.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
