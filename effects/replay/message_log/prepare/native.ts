@@ -99,7 +99,7 @@ function describeNative(
   }
   const notes: string[] = [];
   const has = (...types: readonly string[]): boolean =>
-    events.some(({ happened }) => "message" in happened && types.includes(happened.message.type));
+    events.some(({ happened }) => happened.kind === "message" && types.includes(happened.message.type));
   const disk = reader.disk ?? (has("Persisted") ? "logged" : "instant");
   const vote = has("Campaign", "Tick")
     ? undefined
