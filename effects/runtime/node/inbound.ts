@@ -328,13 +328,11 @@ function isProtocolViolation(message: PeerMessage): boolean {
 
 /** The record of the gate's decision. It omits the entries' data, which a recording may not be allowed to keep. */
 function ignored(message: PeerMessage, reason: IgnoreReason): MessageIgnored {
-  const withoutData = <A extends Proposal>(entries: readonly A[]): readonly A[] =>
-    entries.map((entry) => ({ ...entry, data: NO_BYTES }));
-  const stripped = message.type === "Append"
-    ? { ...message, entries: withoutData(message.entries) }
-    : message.type === "ForwardedPropose"
-    ? { ...message, entries: withoutData(message.entries) }
-    : message;
+  const withoutData = <M extends { readonly entries: readonly Proposal[] }>(one: M): M => ({
+    ...one,
+    entries: one.entries.map((entry) => ({ ...entry, data: NO_BYTES })),
+  });
+  const stripped = "entries" in message ? withoutData(message) : message;
   return { type: "MessageIgnored", message: stripped, reason };
 }
 
