@@ -11,13 +11,12 @@ import type { Progress } from "../progress.ts";
 import type { Snapshot } from "../snapshot.ts";
 
 /** A message with at most this much data is cheap enough to repeat whenever it may be lost. */
-const MAX_SMALL_BYTES = 4_096;
-/** The longest waits before a snapshot and a probe are sent again, in election timeouts. */
+export const MAX_SMALL_BYTES = 4_096;
+/** The longest wait before a snapshot is sent again, in election timeouts. */
 const MAX_SNAPSHOT_TIMEOUTS = 32;
-const MAX_PROBE_TIMEOUTS = 4;
 
 /** A follower that the leader has sent a snapshot, until it has caught up. */
-export interface Transfer {
+export interface SnapshotTransfer {
   /** The indexes of the oldest snapshot that may still arrive and be continued from, and of the newest one. */
   readonly indexes: readonly [oldest: number, newest: number];
   /** The snapshots that were sent since the last acknowledgement. */
@@ -26,30 +25,33 @@ export interface Transfer {
   readonly bytes: number;
   /** The ticks until another copy may be sent. */
   readonly ticksLeft: number;
+  /** The ticks since the follower has last sent a message. */
+  readonly silentTicks: number;
 }
 
 /** Returns none if the snapshot must be dropped. The wait between copies starts at an election timeout, and doubles. */
 export function afterSnapshot(
   { log, options }: Node,
-  before: Option<Transfer>,
+  before: Option<SnapshotTransfer>,
   { data, index }: Snapshot,
-): Option<Transfer> {
+): Option<SnapshotTransfer> {
   const unacknowledged = O.isSome(before) && before.value.copies > 0 ? before.value : undefined;
   if (unacknowledged !== undefined && unacknowledged.ticksLeft > 0) return O.none;
   const copies = unacknowledged?.copies ?? 0;
   const oldest = unacknowledged?.indexes.find((one) => log.knows(one)) ?? index;
   const ticksLeft = options.electionTick * Math.min(2 ** copies, MAX_SNAPSHOT_TIMEOUTS);
-  return O.some({ indexes: [oldest, index], copies: copies + 1, bytes: data.length, ticksLeft });
+  return O.some({ indexes: [oldest, index], copies: copies + 1, bytes: data.length, ticksLeft, silentTicks: 0 });
 }
 
 /**
  * Heartbeats queue up behind a large snapshot, and loading it blocks the follower. Silence is therefore no sign that it
- * is lost, so the last election timeout of the wait counts only the ticks in which the follower has answered.
+ * is lost, so the last election timeout of the wait counts only while the follower answers heartbeats.
  */
-export function afterTick({ options }: Node, transfer: Transfer, hasAnswered: boolean): Transfer {
+export function afterTick({ options }: Node, transfer: SnapshotTransfer, hasAnswered: boolean): SnapshotTransfer {
   const { bytes, ticksLeft } = transfer;
-  const counts = hasAnswered || bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick;
-  return counts ? { ...transfer, ticksLeft: ticksLeft - 1 } : transfer;
+  const silentTicks = hasAnswered ? 0 : transfer.silentTicks + 1;
+  const counts = silentTicks < options.heartbeatTick || bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick;
+  return { ...transfer, silentTicks, ticksLeft: counts ? ticksLeft - 1 : ticksLeft };
 }
 
 /**
@@ -57,7 +59,7 @@ export function afterTick({ options }: Node, transfer: Transfer, hasAnswered: bo
  * - `Acknowledged`: the follower has the newest snapshot.
  * - `Lost`: the wait for the acknowledgement has ended.
  */
-export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: Transfer): TransferStatus {
+export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: SnapshotTransfer): TransferStatus {
   const progress = progressOf(node, peer);
   if (O.isNone(progress)) return "Over";
   const { match, state } = progress.value;
@@ -69,7 +71,7 @@ export function statusOf(node: Node, peer: NodeId, { indexes, ticksLeft }: Trans
 export type TransferStatus = "Over" | "Acknowledged" | "Lost" | "InFlight";
 
 /** The indexes from which the follower may continue. */
-export function neededBy(node: Node, peer: NodeId, { indexes }: Transfer): readonly number[] {
+export function neededBy(node: Node, peer: NodeId, { indexes }: SnapshotTransfer): readonly number[] {
   const progress = progressOf(node, peer);
   return O.isNone(progress) ? [] : indexes.map((index) => Math.max(index, progress.value.match));
 }
@@ -81,7 +83,7 @@ export interface Probing {
   readonly prev: number;
   /** The tick from which it may be sent again. */
   readonly repeatAt: number;
-  /** The ticks between that one and the last sending. */
+  /** The length of the current wait, in ticks. */
   readonly wait: number;
 }
 
@@ -94,12 +96,12 @@ export function isLargeProbe(node: Node, { entries, to }: Append): boolean {
   return O.isSome(progress) && progress.value.state === "probe" && payloadSize(entries) > MAX_SMALL_BYTES;
 }
 
-/** Returns none if the large probe `append` must be dropped. The wait between copies starts at one tick, and doubles. */
+/** Returns none if the large probe `append` must be dropped. The wait between copies doubles from one tick to an election timeout. */
 export function afterProbe(node: Node, before: Option<Probing>, append: Append, tick: number): Option<Probing> {
   const { prev: { index: prev }, term } = append;
   const isCopy = O.isSome(before) && before.value.term === term && before.value.prev === prev;
   if (isCopy && tick < before.value.repeatAt) return O.none;
-  const wait = isCopy ? Math.min(2 * before.value.wait, MAX_PROBE_TIMEOUTS * node.options.electionTick) : 1;
+  const wait = isCopy ? Math.min(2 * before.value.wait, node.options.electionTick) : 1;
   return O.some({ term, prev, repeatAt: tick + wait, wait });
 }
 

@@ -19,11 +19,14 @@ import { positionOf } from "../configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId } from "../entry.ts";
 import type { Header } from "../message.ts";
 import type { Leader, Node } from "../node.ts";
+import { MAX_SMALL_BYTES } from "./catch_up.ts";
 
 /** The limits on the requests that wait at one host, and on the uncommitted entries to which followers may add. */
 export const MAX_WAITING: { readonly count: number; readonly bytes: number } = { count: 100_000, bytes: 64 * 2 ** 20 };
 /** The starts of one member that a leader remembers in a term. It cannot forget any, so it refuses further ones. */
 const MAX_SENDERS_PER_MEMBER = 10_000;
+/** The longest wait before a large batch is sent again, in election timeouts. */
+const MAX_REPEAT_TIMEOUTS = 8;
 
 export interface BatchHeader extends Header {
   /** Identifies one start of the sending node. */
@@ -66,12 +69,24 @@ export function routeOf(node: Node, { endedTerm, offeredTerm, wasMember }: Learn
   return node.term === offeredTerm ? node.lead.value : "Unsupported";
 }
 
-/** The ticks until a batch is sent again. They double up to an election timeout, and are more for a very large command. */
-export function repeatTicks({ options }: Node, copies: number, bytes: number): number {
-  return Math.min(2 ** copies, options.electionTick) * Math.max(1, Math.ceil(bytes / 1_000_000));
+/**
+ * The ticks until a message is sent again, after it has been sent `copies` times. The copy of a large batch would delay the
+ * next batch on a slow link, so it waits for at least an election timeout, and for twice the last batch's round trip.
+ */
+export function repeatTicks(
+  { options: { electionTick } }: Node,
+  copies: number,
+  bytes: number,
+  roundTripTicks: number,
+): number {
+  if (bytes <= MAX_SMALL_BYTES) return Math.min(2 ** copies, electionTick);
+  return Math.min(2 ** (copies - 1) * Math.max(electionTick, 2 * roundTripTicks), MAX_REPEAT_TIMEOUTS * electionTick);
 }
 
-/** An index that precedes the entries of a batch that is sent now: the leader appends it after all that it has sent. */
+/**
+ * An index that precedes the entries of a batch that is sent now. If this node has entries of the leader's term, the leader
+ * has them too, and appends the batch after them.
+ */
 export function indexBeforeBatch({ applied, log, term }: Node): number {
   return log.last.term === term ? log.lastIndex : applied;
 }

@@ -333,6 +333,43 @@ Deno.test("forward: a request that has waited for a leader is sent, however litt
   assertEquals(await cluster.until(proposal), E.right(1));
 });
 
+Deno.test("forward: requests that have waited through an outage are not refused as an overload", async () => {
+  await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 1 } });
+  cluster.isolated.add(2);
+  await cluster.clock.advance(2_000);
+  const proposals = Promise.all([..."abc"].map((command) => cluster.host(2).propose(command)));
+  await cluster.clock.advance(4_500);
+  cluster.isolated.clear();
+  assertEquals((await cluster.until(proposals)).map(right), [1, 2, 3]);
+});
+
+Deno.test("forward: copies of large batches do not congest a link that is faster than the load", async () => {
+  await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+  let linkFreeAt = 0;
+  cluster.delaysOf = ({ type }) => {
+    if (type !== "ProposeBatch") return [1];
+    linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + 1_500;
+    return [linkFreeAt - cluster.clock.now()];
+  };
+  for (let i = 0; i < 4; i++) right(await cluster.until(cluster.host(2).propose("x".repeat(5_000))));
+  assertEquals(sentOf(cluster, "ProposeBatch").length, 4 + 2); // the second batch waits behind the copy of the first
+});
+
+Deno.test("forward: a request that follows an aborted one waits for no tick", async () => {
+  await using cluster = await forwardingCluster();
+  const host = cluster.host(2);
+  for (const request of [(options?: object) => host.read(options), (options?: object) => host.propose("a", options)]) {
+    cluster.delaysOf = ({ type }) => type === "ProposeBatch" && sentOf(cluster, type).length === 1 ? [] : [1];
+    const controller = new AbortController();
+    request({ signal: controller.signal });
+    await cluster.clock.advance(0);
+    const next: Promise<E.Either<unknown, unknown>> = request();
+    await cluster.clock.advance(0);
+    controller.abort();
+    right(await cluster.clock.waitFor(next, 15));
+  }
+});
+
 landingTest("forward: a leader that cannot commit accepts a bounded number of commands, and of senders", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
   const leader = cluster.host(1);

@@ -86,7 +86,7 @@ Deno.test("startHost: a request that shares a timer waits for its whole timeout,
   let blockedMs = 0;
   const { host } = await alone({ clock: { after: (ms, callback) => clock.after(ms + blockedMs, callback) } });
   const endOf = (timeoutMs: number) => host.waitForLeader({ timeoutMs }).then(() => clock.now());
-  endOf(100);
+  host.read({ timeoutMs: 100 }); // it fails in the next turn
   blockedMs = 90; // the caller works between its two requests
   assertEquals(await clock.waitFor(Promise.all([endOf(100), endOf(300)])), [190, 390]);
 });
@@ -139,7 +139,7 @@ Deno.test("startHost: a large probe is repeated at doubling intervals, and a sma
     await cluster.clock.advance(3_000);
     copies.push(cluster.sent.filter(({ entries }) => entries?.length).length);
   }
-  assertEquals(copies, [5, 30]);
+  assertEquals(copies, [6, 30]);
 });
 
 Deno.test("startHost: a large snapshot is not repeated while heartbeats queue up behind it", async () => {
@@ -150,6 +150,13 @@ Deno.test("startHost: a large snapshot is not repeated while heartbeats queue up
   cluster.writeMs = () => 300;
   await cluster.clock.advance(5_000);
   assertEquals([cluster.host(3).state.slice(5_000), snapshotsSent(cluster)], ["abc", 1]);
+});
+
+Deno.test("startHost: a lost large snapshot is repeated as soon with rare heartbeats", async () => {
+  const machine = { ...TEXT_MACHINE, initial: "x".repeat(5_000) };
+  await using cluster = await withFollowerBehind([], { machine, raft: { heartbeatTick: 5 } });
+  await cluster.clock.advance(1_600);
+  assertEquals(snapshotsSent(cluster), 2);
 });
 
 Deno.test("startHost: the reducer learns the outcome of each snapshot within an election timeout", async () => {

@@ -127,6 +127,13 @@ Deno.test("startHost: commands of every length and width keep their bytes", asyn
   for (const id of [1, 2, 3]) assertEquals(cluster.host(id).state, commands.join(""));
 });
 
+Deno.test("startHost: two hosts share no buffer, so a quiet one neither holds nor shows the other's commands", async () => {
+  await using cluster = await HostCluster.ledBy1();
+  right(await cluster.until(cluster.host(1).propose("a")));
+  const buffers = [...cluster.running.values()].map(({ node: { log } }) => log.at(log.lastIndex).data.buffer);
+  assertEquals(new Set(buffers).size, 3);
+});
+
 Deno.test("startHost: a state that is its own bytes is copied from the initial one", async () => {
   const initial = Buffer.of(0);
   const stateCodec = { encode: (data: Buffer) => data, decode: E.right };

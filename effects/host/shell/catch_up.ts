@@ -9,8 +9,8 @@ import {
   isLargeProbe,
   neededBy,
   type Probing,
+  type SnapshotTransfer,
   statusOf,
-  type Transfer,
 } from "../../../core/host/catch_up.ts";
 import type { InstallSnapshot, PeerMessage, SnapshotStatus } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -19,7 +19,7 @@ import type { Node } from "../../../core/node.ts";
 const LOST_COPIES_BEFORE_WARNING = 4;
 
 export class CatchUp {
-  readonly #transfers = new Map<NodeId, Transfer>();
+  readonly #transfers = new Map<NodeId, SnapshotTransfer>();
   readonly #probes = new Map<NodeId, Probing>();
   /** The peers with a transfer that have sent a message since the last tick. */
   readonly #answering = new Set<NodeId>();
@@ -77,7 +77,7 @@ export class CatchUp {
   }
 }
 
-function warn(id: NodeId, peer: NodeId, { bytes, copies }: Transfer): void {
+function warn(id: NodeId, peer: NodeId, { bytes, copies }: SnapshotTransfer): void {
   console.warn(
     `raftfold: node ${id} has sent node ${peer} a snapshot ${copies} times without an acknowledgement. It has ${bytes} ` +
       "bytes, and more as JSON. Check that your network carries a message of that size, and that the node can store it.",

@@ -17,6 +17,7 @@ export class Deadline<Request> {
   readonly #releaseSignal?: () => void;
   #cancelTimer?: Cancel;
   #isOpen = true;
+  #added = 0;
 
   constructor(
     clock: Pick<Clock, "after">,
@@ -36,7 +37,7 @@ export class Deadline<Request> {
     queueMicrotask(() => {
       this.#isOpen = false;
       // The caller may have worked between its requests, and the last one is entitled to its whole timeout too.
-      if (this.#requests.size > 1) this.#startTimer();
+      if (this.#added > 1 && this.#requests.size > 0) this.#startTimer();
     });
   }
 
@@ -46,6 +47,7 @@ export class Deadline<Request> {
 
   add(request: Request): void {
     this.#requests.add(request);
+    this.#added++;
   }
 
   /** Call when a request has ended, for whatever reason. */

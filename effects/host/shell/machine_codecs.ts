@@ -5,7 +5,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { isInstance } from "../../runtime/realm.ts";
-import { encodePooled } from "./pooled_text.ts";
+import { pooledEncoder } from "./pooled_text.ts";
 
 type CodecName = "commandCodec" | "stateCodec";
 
@@ -53,11 +53,12 @@ const DECODER = new TextDecoder();
 
 /** Refuses the values that JSON would change silently, because a restored replica would then differ from the others. */
 function plainJson<A>(name: CodecName): Codec<A> {
+  const encodeText = pooledEncoder();
   return {
     encode(value) {
       const text = JSON.stringify(value); // throws for a cycle
       const lost = findNonJson(value);
-      if (lost === null) return encodePooled(text);
+      if (lost === null) return encodeText(text);
       throw new TypeError(`JSON cannot hold ${lost}. Use plain data, or give the machine a ${name}.`);
     },
     decode: (data) => E.tryCatch(() => JSON.parse(DECODER.decode(data)), () => "it is not JSON."),

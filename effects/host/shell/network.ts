@@ -5,17 +5,15 @@ import type { BatchMessage } from "../../../core/host/forwarding.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
-import { type MessageCodecs, messageCodecs } from "../../json/message.ts";
+import { messageCodecs } from "../../json/message.ts";
 import { isObject } from "../../json/struct.ts";
 import { bytesWith } from "../../json/text_bytes.ts";
 import { TEXT_DIALECT } from "../../json/text_dialect.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { peerMessageIn } from "../codecs.ts";
 import { BATCH_MESSAGE, isBatch, OFFER } from "./forwarding/codec.ts";
-import { encodePooled } from "./pooled_text.ts";
+import { pooledEncoder } from "./pooled_text.ts";
 import type { Settings } from "./settings.ts";
-
-const CODECS: MessageCodecs = messageCodecs({ ...TEXT_DIALECT, payload: bytesWith(encodePooled) });
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 
@@ -40,7 +38,8 @@ export class Network {
 
   constructor(settings: Settings) {
     this.#settings = settings;
-    this.#codec = peerMessageIn(CODECS, settings.id);
+    const codecs = messageCodecs({ ...TEXT_DIALECT, payload: bytesWith(pooledEncoder()) });
+    this.#codec = peerMessageIn(codecs, settings.id);
   }
 
   /** Never rejects. The network may lose any message (rule 3), so an error of `send` is only remembered. */

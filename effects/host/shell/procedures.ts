@@ -157,7 +157,7 @@ export function isPending({ applied }: Driver, { index, term }: EntryId): boolea
   return applied.index < index && applied.term <= term;
 }
 
-/** The reply to an entry that has stopped pending since `results` began. By default, those are this turn's. */
+/** The outcome of an entry that is no longer pending. If the entry was applied, `results` must have it. */
 export function outcomeOf(
   driver: Driver,
   { index, term }: EntryId,

@@ -174,6 +174,7 @@ export class Requests {
     return this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
       const sendFailure = this.#host.sendFailure();
       request.finish(E.left({ type, ...type === "Timeout" && sendFailure !== earlierFailure && sendFailure }));
+      this.#host.requestTurn(); // another batch may have waited for this one
     });
   }
 

@@ -42,7 +42,7 @@ export class Turns {
   readonly stopped: Promise<void>;
   readonly #settings: Settings;
   readonly #network: Network;
-  /** The input of the current turn, after those that are done and before those that wait. */
+  /** Empty between turns. During a turn, it collects the inputs that must wait. */
   readonly #inputs: Input[] = [];
   readonly #errors: unknown[] = [];
   readonly #closed: Promise<void>;

@@ -3,9 +3,8 @@ import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { BatchMessage } from "../../../../core/host/forwarding.ts";
 import { completeStruct, type Field, required } from "../../../json/struct.ts";
-import { bytesWith } from "../../../json/text_bytes.ts";
+import { bytes } from "../../../json/text_bytes.ts";
 import { arrayOf, type JsonCodec, nonNegativeInteger, taggedUnion } from "../../../json/values.ts";
-import { encodePooled } from "../pooled_text.ts";
 
 const MAX_SENDER_LENGTH = 64;
 
@@ -13,7 +12,7 @@ const integer: Field<number> = required(nonNegativeInteger);
 const sender = required(t.refinement(t.string, ({ length }) => length <= MAX_SENDER_LENGTH, "a short string"));
 // An entry without data is not a command, and the reducer refuses a proposal without entries.
 const commands: JsonCodec<readonly Bytes[]> = t.refinement(
-  arrayOf(bytesWith(encodePooled)),
+  arrayOf(bytes),
   (all) => all.length > 0 && all.every(({ length }) => length > 0),
   "one or more commands",
 );

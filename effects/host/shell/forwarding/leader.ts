@@ -23,7 +23,8 @@ export class ForwardingLeader {
   readonly #confirmRead: Submit<number>;
   /** A batch that another replaces here is lost, and its sender repeats it. */
   readonly #waiting = new Map<NodeId, ProposeBatch>();
-  readonly #reading = new Set<NodeId>();
+  /** The latest read of each member for which one is being confirmed. */
+  readonly #reads = new Map<NodeId, ReadBatch>();
   readonly #senders = new Map<NodeId, Map<string, Answered>>();
   #ledTerm = -1;
 
@@ -40,10 +41,16 @@ export class ForwardingLeader {
 
   /** A node that does not lead sends no answer. It must not relay the read, whose sender finds the next leader itself. */
   async read(request: ReadBatch): Promise<void> {
-    if (this.#reading.has(request.from) || !isMember(this.#driver.node, request.from)) return;
-    this.#reading.add(request.from);
+    const { from, number, sender } = request;
+    if (!isMember(this.#driver.node, from)) return;
+    const isConfirming = this.#reads.has(from);
+    this.#reads.set(from, request);
+    if (isConfirming) return;
     const index = await this.#confirmRead();
-    this.#reading.delete(request.from);
+    const latest = this.#reads.get(from) ?? request;
+    this.#reads.delete(from);
+    // A read that has arrived meanwhile needs a confirmation that begins after it.
+    if (latest.number !== number || latest.sender !== sender) this.read(latest);
     if (E.isRight(index)) this.#network.send({ type: "ReadBatchResponse", ...responseTo(request), index: index.right });
   }
 

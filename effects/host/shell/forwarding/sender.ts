@@ -43,8 +43,9 @@ const UNCERTAIN: Outcome<never> = E.left({
 interface Unanswered<Message> {
   readonly message: Message;
   readonly batch: Batch;
+  readonly firstSentAt: number;
   copies: number;
-  ticksLeft: number;
+  repeatAt: number;
 }
 
 interface UnansweredProposals extends Unanswered<ProposeBatch> {
@@ -73,6 +74,11 @@ export class ForwardingSender {
   readonly #id: string = randomName(systemRandom, 12);
   readonly #learned = { offeredTerm: 0, endedTerm: 0, wasMember: false };
   #lastNumber = 0;
+  #ticks = 0;
+  /** How long the last batch of proposals took to be answered. */
+  #roundTripTicks = 0;
+  /** For how long batches of proposals have followed each other to one leader without a pause. */
+  #busyTicks = 0;
   // A node's batches are in this order: the appended ones, the unanswered one, the returned ones, and the new ones. The
   // first two kinds all have the same term.
   #appended: Appended[] = [];
@@ -129,7 +135,8 @@ export class ForwardingSender {
       return;
     }
     if (this.#proposing === null || !answers(this.#proposing.message)) return;
-    const { batch, message: { term }, requests, seen } = this.#proposing;
+    const { batch, firstSentAt, message: { term }, requests, seen } = this.#proposing;
+    this.#roundTripTicks = this.#ticks - firstSentAt;
     this.#proposing = null;
     if (typeof response.answer === "number") {
       this.#appended.push({ batch, requests, term, first: response.answer, settled: 0 });
@@ -141,8 +148,12 @@ export class ForwardingSender {
   }
 
   tick(): void {
+    this.#ticks++;
+    this.#busyTicks = isWanted(this.#proposing) && this.#isCurrent(this.#proposing.message) ? this.#busyTicks + 1 : 0;
+    // A batch that has ended would otherwise keep its commands in memory for as long as an earlier one waits.
+    this.#appended = this.#appended.filter(isWanted);
     for (const one of [this.#proposing, this.#reading]) {
-      if (isWanted(one) && --one.ticksLeft <= 0 && this.#isCurrent(one.message)) this.#send(one);
+      if (isWanted(one) && one.repeatAt <= this.#ticks && this.#isCurrent(one.message)) this.#send(one);
     }
   }
 
@@ -155,7 +166,7 @@ export class ForwardingSender {
     while (this.#returned.length > 0 && this.#submit(this.#returned[0])) this.#returned.shift();
   }
 
-  /** Appends, sends or fails the batch. Returns false if it must wait. */
+  /** Returns false if the batch must wait. Otherwise it has been appended, sent or ended. */
   #submit(batch: Batch): boolean {
     const { node, writes } = this.#driver;
     const route = routeOf(node, this.#learned);
@@ -165,7 +176,7 @@ export class ForwardingSender {
     }
     const hasUnsettled = this.#proposing !== null || (this.#appended[0]?.term ?? node.term) !== node.term;
     if (route === "Wait" || hasUnsettled || mustWait(node, writes.isWriting)) return false;
-    if (route !== "Local") this.#requests.shedLate(batch);
+    if (this.#busyTicks >= node.options.electionTick) this.#requests.shedLate(batch);
     const requests = [...batch.requests];
     if (requests.length === 0) return true;
     batch.phase = "submitted";
@@ -236,19 +247,19 @@ export class ForwardingSender {
   }
 
   #start<Message extends ProposeBatch | ReadBatch>(batch: Batch, message: Message): Unanswered<Message> {
-    const unanswered = { message, batch, copies: 0, ticksLeft: 0 };
+    const unanswered = { message, batch, firstSentAt: this.#ticks, copies: 0, repeatAt: 0 };
     this.#send(unanswered);
     return unanswered;
   }
 
   #send(one: Unanswered<ProposeBatch | ReadBatch>): void {
     const bytes = one.message.type === "ProposeBatch" ? bytesOf(one.message.commands) : 0;
-    one.ticksLeft = repeatTicks(this.#driver.node, ++one.copies, bytes);
+    one.repeatAt = this.#ticks + repeatTicks(this.#driver.node, ++one.copies, bytes, this.#roundTripTicks);
     this.#network.send(one.message);
   }
 }
 
-/** Whether a request still waits for the answer. */
-function isWanted<A extends Unanswered<unknown>>(one: A | null): one is A {
+/** Whether any request of its batch still waits. */
+function isWanted<A extends { readonly batch: Batch }>(one: A | null): one is A {
   return one !== null && one.batch.requests.size > 0;
 }
