@@ -109,3 +109,10 @@ Deno.test("a lost header, or a test's line that is lost with its neighbors, accu
     assertEquals(check(lines.filter((line) => !line.includes(": applied"))), { verdict: "incomplete", findings: [] });
   }
 });
+
+Deno.test("a program's own line, across which nodes keep running, does not let a gap hide a violation", () => {
+  const [first, second, third, restarted] = numbered(doubleVote((one) => one.restart(3, "n3", { vote: O.none })));
+  const withGap = [...third, ...first.toSpliced(-2, 1), ...second, ...restarted];
+  assertStringIncludes(check(withGap).findings.join(), "two-votes");
+  assertEquals(check(withGap.toSpliced(third.length + 2, 0, "raftfold: test is ready")), check(withGap));
+});

@@ -56,6 +56,10 @@ export function markRuns(
   for (const log of unnumbered.logs) runs.take(log, () => spanOf(log));
   for (const log of numbered.logs) runs.take(log, ({ line }) => spans.at(line));
   runs.uniteByMessages(whole.logs.some(({ recorder }) => recorder?.isInLossyLog));
+  const ignored = [...runs.ignored, ...unordered];
+  // A program may print such lines for its own reasons. If none counts, a gap cannot stand for a lost one either.
+  const ignoredLines = new Set(ignored.map(({ line }) => line));
+  if (spans.all.every(({ line, name }) => name === null || ignoredLines.has(line))) return { ...whole, ignored };
   const runAt = (line: number): MarkedRun => runs.runOf(spans.at(line));
   return {
     logs: [
@@ -63,7 +67,7 @@ export function markRuns(
       ...splitLogs(numbered.logs, runAt, hooks),
     ],
     excerpts: [...unnumbered.excerpts, ...numbered.excerpts.flatMap((one) => splitExcerpt(one, runAt))],
-    ignored: [...runs.ignored, ...unordered],
+    ignored,
   };
 }
 
