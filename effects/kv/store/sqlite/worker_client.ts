@@ -80,7 +80,8 @@ export class WorkerClient {
 }
 
 /** The flags in `NODE_OPTIONS` that enable SQLite, or silence the warning that it is experimental. */
-const SQLITE_FLAGS = /(?<!\S)--(?:experimental-sqlite|no-warnings|disable-warning[= ]\S+)(?!\S)/g;
+const SQLITE_FLAGS =
+  /(?<!\S)--(?:experimental[-_]sqlite|no[-_]warnings|(?:disable[-_]warning|redirect[-_]warnings)[= ](?:"[^"]*"|\S+))(?!\S)/g;
 
 /**
  * The environments in which to start the worker, in order. Undefined inherits that of the process.
