@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 /** About what a stored entry takes besides its data. */
 const BYTES_PER_ENTRY = 64;
 /** A log is short while it has neither this many entries nor this weight. */
-const SHORT_LOG = { entries: 10_000, weight: 32 * MIB };
+export const SHORT_LOG: { readonly entries: number; readonly weight: number } = { entries: 10_000, weight: 32 * MIB };
 /** The weight that a leader keeps for followers that are catching up, besides twice the size of its snapshot. */
 const MIN_RETAINED_WEIGHT = 64 * MIB;
 

@@ -4,11 +4,20 @@
 
 type Signals = readonly (AbortSignal | undefined)[];
 
-/** The controllers that follow each signal. They share one listener, because Node warns of more than ten. */
-const FOLLOWERS: WeakMap<AbortSignal, Set<AbortController>> = new WeakMap();
+interface Followers {
+  readonly all: Set<AbortController>;
+  readonly abort: () => void;
+}
 
-function abortFollowers(this: AbortSignal): void {
-  for (const follower of FOLLOWERS.get(this) ?? []) follower.abort(this.reason);
+/** The controllers that follow each signal. They share one listener, because Node warns of more than ten. */
+const FOLLOWERS: WeakMap<AbortSignal, Followers> = new WeakMap();
+
+function followersOf(signal: AbortSignal): Followers {
+  const all = new Set<AbortController>();
+  // The listener cannot take the signal from `this`, which is another object if the signal is a proxy or a mock.
+  const followers = FOLLOWERS.get(signal) ?? { all, abort: () => all.forEach((one) => one.abort(signal.reason)) };
+  FOLLOWERS.set(signal, followers);
+  return followers;
 }
 
 /** Aborts `follower` with the first of `signals`, until it has aborted or the returned function is called. */
@@ -16,13 +25,14 @@ export function follow(follower: AbortController, signals: Signals): () => void 
   const sources = signals.flatMap((signal) => signal ?? []);
   const release = (): void => {
     for (const source of sources) {
-      const followers = FOLLOWERS.get(source);
-      if (followers?.delete(follower) && followers.size === 0) source.removeEventListener("abort", abortFollowers);
+      const { abort, all } = followersOf(source);
+      if (all.delete(follower) && all.size === 0) source.removeEventListener("abort", abort);
     }
   };
   for (const source of sources) {
-    source.addEventListener("abort", abortFollowers);
-    FOLLOWERS.set(source, (FOLLOWERS.get(source) ?? new Set<AbortController>()).add(follower));
+    const { abort, all } = followersOf(source);
+    if (all.size === 0) source.addEventListener("abort", abort);
+    all.add(follower);
   }
   follower.signal.addEventListener("abort", release);
   for (const source of sources) if (source.aborted) follower.abort(source.reason);

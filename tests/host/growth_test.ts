@@ -1,5 +1,6 @@
 // The work of `startHost` grows linearly with its load. These tests count bytes and calls.
-import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
+import { assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
+import { stub } from "@std/testing/mock";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { getEventListeners } from "node:events";
@@ -7,6 +8,7 @@ import { step } from "../../core/mod.ts";
 import { type HostWrite, memoryHostStorage } from "../../effects/host/mod.ts";
 import { type Procedure, Requests } from "../../effects/host/shell/requests.ts";
 import { settingsOf } from "../../effects/host/shell/settings.ts";
+import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
 import { right } from "../support/either.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
@@ -66,7 +68,8 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
 Deno.test("startHost: requests share their signal's listener, and those made together share a timer", async () => {
   const clock = new SimulatedClock();
   let timers = 0;
-  const { host } = await alone({ clock: { after: (ms, callback) => (timers++, clock.after(ms, callback)) } });
+  using _ = stub(systemClock, "after", (ms, callback) => (timers++, clock.after(ms, callback)));
+  const { host } = await alone({ clock: undefined });
   const controller = new AbortController();
   const { signal } = controller;
   const waiting = [];
@@ -84,11 +87,40 @@ Deno.test("startHost: requests share their signal's listener, and those made tog
 Deno.test("startHost: a request that shares a timer waits for its whole timeout, and keeps its own limits", async () => {
   const clock = new SimulatedClock();
   let blockedMs = 0;
-  const { host } = await alone({ clock: { after: (ms, callback) => clock.after(ms + blockedMs, callback) } });
+  using _ = stub(systemClock, "after", (ms, callback) => clock.after(ms + blockedMs, callback));
+  const { host } = await alone({ clock: undefined });
   const endOf = (timeoutMs: number) => host.waitForLeader({ timeoutMs }).then(() => clock.now());
   host.read({ timeoutMs: 100 }); // it fails in the next turn
   blockedMs = 90; // the caller works between its two requests
   assertEquals(await clock.waitFor(Promise.all([endOf(100), endOf(300)])), [190, 390]);
+});
+
+Deno.test("startHost: with a clock of the user's, each request has its own timer", async () => {
+  const timers: (() => void)[] = [];
+  const { host } = await alone({ clock: { after: (_, callback) => (timers.push(callback), () => {}) } });
+  const requests = [host.waitForLeader(), host.waitForLeader()];
+  timers[1]();
+  await host.close();
+  assertEquals((await Promise.all(requests)).map(failureOf), [["Timeout", false], ["Stopped", false]]);
+});
+
+Deno.test("startHost: a proxy of a signal aborts a request", async () => {
+  const controller = new AbortController();
+  const signal = new Proxy(controller.signal, {
+    get: (target, key) => Reflect.get(target, key)?.bind?.(target) ?? Reflect.get(target, key),
+  });
+  const request = (await alone()).host.waitForLeader({ signal });
+  controller.abort();
+  assertEquals(failureOf(await request), ["Aborted", false]);
+});
+
+landingTest("startHost: a state that cannot be saved stops the host only after 10,000 entries", async () => {
+  using warnings = captureWarnings();
+  const host = await soleLeader({ machine: { initial: "", apply: () => [new Date() as never, 0] } });
+  for (let i = 0; i < 34; i++) right(await host.propose("x".repeat(2 ** 20)));
+  assertEquals(warnings.map((text) => text.includes("JSON cannot hold an instance of Date")), [true]);
+  for (let i = 0; i < 10_000; i++) host.propose("a");
+  await assertRejects(() => host.stopped, Error, "JSON cannot hold an instance of Date");
 });
 
 /** Node 3 misses entries that the leader has compacted, and then needs `snapshotMs` for each snapshot. */

@@ -79,10 +79,28 @@ Deno.test("startHost: a machine without a state may save nothing", async () => {
   assertEquals([await host.takeSnapshot(), warnings], [E.right(1), []]);
 });
 
+Deno.test("startHost: a snapshot may be other numbers, or nothing, if the codec gets its state back", async () => {
+  using _ = captureWarnings();
+  const stateCodecs = [
+    { encode: (n: number) => [n >> 8, n], decode: ([high, low]: Uint8Array) => E.right(high << 8 | low & 255) },
+    { encode() {}, decode: () => E.right(1_000) },
+    { encode: () => 0, decode: () => E.right(1_000) },
+  ];
+  for (const stateCodec of stateCodecs) {
+    const machine = { initial: 0, apply: () => [1_000, 0], stateCodec } as never;
+    const options = { storage: memoryHostStorage(), machine };
+    const host = await soleLeader(options);
+    right(await host.propose("a"));
+    right(await host.takeSnapshot());
+    await host.close();
+    assertEquals<unknown>((await soleLeader(options)).state, 1_000);
+  }
+});
+
 Deno.test("startHost: a command whose bytes the log would change is refused", async () => {
   const codecs = [
     { encode: (text: string) => new DataView(utf8(text).buffer), decode },
-    { encode: () => Float64Array.of(0.5), decode },
+    { encode: (text: string) => Float64Array.of(text.charCodeAt(0) / 2), decode },
     { encode: Buffer.from, decode: (data: Buffer) => E.right(`${data.readUInt8(0)}`) }, // the log has no Buffer
   ];
   for (const commandCodec of codecs) {

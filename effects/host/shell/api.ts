@@ -140,9 +140,7 @@ export interface HostFailure {
  * for (const one of hosts) await one.close();
  * ```
  */
-export interface RunningHost<State = undefined, Command = never, Reply = never> extends
-  // A project with the target ES2022 cannot compile the name `Symbol.asyncDispose`, so the key is conditional.
-  Record<SymbolConstructor extends { asyncDispose: infer Key extends symbol } ? Key : never, () => Promise<void>> {
+export interface RunningHost<State = undefined, Command = never, Reply = never> {
   /** The node's id. */
   readonly id: NodeId;
   /** The reducer's current, immutable state, with `role`, `term`, `applied` and `configuration`. */
@@ -182,4 +180,8 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
   takeSnapshot(options?: HostRequestOptions): Promise<Either<HostFailure, number>>;
   /** Ends all requests and timers, finishes the writes, and closes the storage. Errors are reported by `stopped`. */
   close(): Promise<void>;
+  // Only a doc comment reaches the declarations of the npm package, so the directive is in one.
+  /** Calls `close`.
+   * @ts-ignore A project with the target ES2022 lacks this symbol. */
+  [Symbol.asyncDispose](): Promise<void>;
 }

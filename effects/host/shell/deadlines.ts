@@ -1,7 +1,7 @@
 // Ends requests at their timeout or their signal. Every request has a deadline by default, because the reducer may never
 // answer it (rule 8).
 import { follow } from "../../runtime/abortable.ts";
-import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock } from "../../runtime/clock/clock.ts";
 
 export interface Limits {
   readonly timeoutMs: number;
@@ -41,8 +41,10 @@ export class Deadline<Request> {
     });
   }
 
+  /** A user's clock may advance between two calls that are made together, so it gets a timer for each request. */
   accepts({ signal, timeoutMs }: Limits): boolean {
-    return this.#isOpen && timeoutMs === this.limits.timeoutMs && signal === this.limits.signal;
+    return this.#isOpen && this.#clock === systemClock && timeoutMs === this.limits.timeoutMs &&
+      signal === this.limits.signal;
   }
 
   add(request: Request): void {

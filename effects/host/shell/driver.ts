@@ -2,7 +2,7 @@
 // `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
 // stops the host.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry } from "../../../core/entry.ts";
+import type { Bytes, Entry } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
@@ -110,7 +110,8 @@ export class Driver {
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
-    if (isWanted || this.#snapshots.isDue(this.node)) this.#takeSnapshot();
+    const data = isWanted ? this.replica.save() : this.#saveIfDue();
+    if (data !== null) this.#takeSnapshot(data);
     this.isSnapshotWanted = false;
   }
 
@@ -176,9 +177,19 @@ export class Driver {
     this.#snapshots.applied(entry);
   }
 
+  #saveIfDue(): Bytes | null {
+    try {
+      return this.#snapshots.isDue(this.node) ? this.replica.save() : null;
+    } catch (error) {
+      if (!this.#snapshots.postpone(this.node)) throw error;
+      console.warn(`raftfold: node ${this.node.id} will stop at its next snapshot. ${error}`);
+      return null;
+    }
+  }
+
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
-  #takeSnapshot(): void {
-    const snapshot: Snapshot = { ...this.applied, data: this.replica.save() };
+  #takeSnapshot(data: Bytes): void {
+    const snapshot: Snapshot = { ...this.applied, data };
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });
     const compact = this.#snapshots.taken(this.node, snapshot.data.length, this.#catchUp.neededIndexes(this.node));

@@ -15,7 +15,7 @@ export function logCodec<A>(name: CodecName, codec: Codec<A> | undefined): Codec
   return {
     encode(value) {
       const encoded = codec.encode(value);
-      const data = copyBytes(value, encoded);
+      const data = copyBytes(value, encoded) ?? convertIfLossless(codec, value, encoded);
       if (data === null) throw new TypeError(notBytes(name, encoded));
       return data;
     },
@@ -45,8 +45,24 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   // Any object converts to an empty array.
   if (numbers.length === 0 && !(Symbol.iterator in encoded) && Object.keys(encoded).join() !== "length") return null;
   const data = new Uint8Array(numbers);
-  const isExact = [data, new Int8Array(data.buffer)].some((view) => view.every((byte, i) => byte === numbers[i]));
-  return isExact ? data : null;
+  return data.every((byte, i) => byte === numbers[i]) ? data : null;
+}
+
+/** Other numbers, as in `[x >> 8, x]`, and nothing for a constant state, are fine if the codec gets the same back. */
+function convertIfLossless<A>(codec: Codec<A>, value: A, encoded: unknown): Bytes | null {
+  const isSequence = Array.isArray(encoded) || ArrayBuffer.isView(encoded);
+  if (!isSequence && typeof (encoded ?? 0) !== "number") return null;
+  try {
+    const data = new Uint8Array(encoded as ArrayLike<number>);
+    const decoded = codec.decode(data.slice());
+    if (E.isLeft(decoded)) return null;
+    const isSame = isSequence
+      ? data.length > 0 && `${codec.encode(decoded.right)}` === `${encoded}`
+      : findNonJson(value) === null && JSON.stringify(decoded.right) === JSON.stringify(value);
+    return isSame ? data : null;
+  } catch {
+    return null;
+  }
 }
 
 const DECODER = new TextDecoder();

@@ -1,12 +1,12 @@
 // The weight of a host's log, from which core/host/snapshots.ts decides when to take a snapshot and what to compact.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../core/entry.ts";
-import { compaction, isSnapshotDue, weightOf } from "../../../core/host/snapshots.ts";
+import { compaction, isSnapshotDue, SHORT_LOG, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 
 export class Snapshots {
-  readonly #every: O.Option<number>;
+  #every: O.Option<number>;
   /** The weight of the entries in memory up to the last snapshot. */
   #oldWeight = 0;
   /** The weight of the applied entries after it. */
@@ -29,6 +29,15 @@ export class Snapshots {
     const snapshotBytes = O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0;
     const entries = node.applied - snapshotIndex(node);
     return isSnapshotDue({ entries, weight: this.#newWeight, snapshotBytes }, this.#every);
+  }
+
+  /**
+   * Call if the machine cannot be saved. If only the log's weight has asked for the snapshot, the host can do without it,
+   * and counts entries from now on. A program that never reaches that count must keep running. Returns whether it can.
+   */
+  postpone(node: Node): boolean {
+    if (O.isNone(this.#every)) this.#every = O.some(SHORT_LOG.entries);
+    return !this.isDue(node);
   }
 
   /** Returns the compaction that follows a new snapshot of `bytes`. `node` does not know that snapshot yet. */

@@ -49,7 +49,15 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  *
  * @throws If an option is invalid, or if the node cannot be recovered from the storage.
  */
-export async function startHost<State = undefined, Command = never, Reply = never>(
+export function startHost<State = undefined, Command = never, Reply = never>(
+  options: HostOptions<State, Command, Reply> & ForwardOptions,
+): Promise<RunningHost<State, Command, Reply>>;
+/** Runs a node that does not forward. */
+// This signature comes last, because `Parameters<typeof startHost>` takes the last one.
+export function startHost<State = undefined, Command = never, Reply = never>(
+  options: HostOptions<State, Command, Reply>,
+): Promise<RunningHost<State, Command, Reply>>;
+export async function startHost<State, Command, Reply>(
   options: HostOptions<State, Command, Reply> & ForwardOptions,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
@@ -62,7 +70,7 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     // Commands and replies pass through the log, where they have no type.
     const machine = options.machine as HostMachine<unknown, unknown, unknown> | undefined;
     const warn = (problem: string): void =>
-      console.warn(`raftfold: node ${settings.id} will stop at its first snapshot. ${problem}`);
+      console.warn(`raftfold: node ${settings.id} will probably stop at its first snapshot. ${problem}`);
     const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warn);
     const started = recoverNode(settings, await storage.read());
     const turns = new Turns(settings, replica, started, () => STORAGES_IN_USE.delete(storage));

@@ -62,6 +62,25 @@ class StorageTimeout extends Error {}
  * ones together, so raise `sequences` to fill large segments or pages. `large` adds writes of 3 MB and a snapshot that
  * replaces 1,100 writes, as a host with default options makes them (default: false).
  */
+export function checkStorage(
+  open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
+  options?: {
+    readonly seed?: number;
+    readonly sequences?: number;
+    readonly timeoutMs?: number;
+    readonly large?: boolean;
+  },
+): Promise<void>;
+/** Tests a storage without large writes. */
+// This signature comes last, because `Parameters<typeof checkStorage>` takes the last one.
+export function checkStorage(
+  open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
+  options?: {
+    readonly seed?: number;
+    readonly sequences?: number;
+    readonly timeoutMs?: number;
+  },
+): Promise<void>;
 export async function checkStorage(
   open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
   options: {

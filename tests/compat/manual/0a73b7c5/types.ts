@@ -64,6 +64,20 @@ export interface OwnHost extends host.RunningHost<number, number, string> {
   readonly port: number;
 }
 
+/** A subclass may override the method, and types may be derived from the parameters. */
+declare const BaseHost: new () => host.RunningHost;
+export const subclass = (): unknown =>
+  class extends BaseHost {
+    override async [Symbol.asyncDispose](): Promise<void> {}
+  };
+type AllOptions = Required<host.HostOptions<unknown, unknown, unknown>>;
+export const withAllOptions = (all: AllOptions): Required<Parameters<typeof startHost>[0]> => all;
+export const checkOptions: Required<NonNullable<Parameters<typeof host.checkStorage>[1]>> = {
+  seed: 1,
+  sequences: 2,
+  timeoutMs: 5,
+};
+
 export interface OwnLogOptions extends NumberedLogOptions {
   readonly path: string;
 }
