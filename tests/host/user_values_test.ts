@@ -37,6 +37,7 @@ Deno.test("startHost: a snapshot that is not bytes stops the host, and all data 
     DataView: (text) => new DataView(utf8(text).buffer),
     "array of strings": (text) => ["text", text],
     "wide numbers": (text) => Uint32Array.of(1_000, ...utf8(text)),
+    "array of objects": (text) => [{ text }],
     Map: (text) => new Map([["text", text]]),
   };
   for (const [name, encode] of Object.entries(mistakes)) {
@@ -49,6 +50,18 @@ Deno.test("startHost: a snapshot that is not bytes stops the host, and all data 
     await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array", name);
     assertEquals((await soleLeader({ storage, ...withStateCodec(utf8) })).state, "a", name);
   }
+});
+
+Deno.test("startHost: a codec that saves nothing is refused, even if it decodes to the live state", async () => {
+  using _ = captureWarnings();
+  const store = { count: 0 };
+  const stateCodec = { encode() {}, decode: () => E.right(store) };
+  const host = await soleLeader({
+    machine: { initial: store, apply: () => [store, ++store.count], stateCodec } as never,
+  });
+  right(await host.propose("a"));
+  host.takeSnapshot();
+  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
 });
 
 Deno.test("startHost: a snapshot may be any sequence of bytes", async () => {
@@ -81,7 +94,12 @@ Deno.test("startHost: a machine without a state may save nothing", async () => {
 
 Deno.test("startHost: a snapshot may be other numbers, or nothing, if the codec gets its state back", async () => {
   using _ = captureWarnings();
+  let nonce = 0;
   const stateCodecs = [
+    {
+      encode: (n: number) => Int8Array.of(n >> 8, n, ++nonce),
+      decode: ([high, low]: Uint8Array) => E.right(high << 8 | low),
+    },
     { encode: (n: number) => [n >> 8, n], decode: ([high, low]: Uint8Array) => E.right(high << 8 | low & 255) },
     { encode() {}, decode: () => E.right(1_000) },
     { encode: () => 0, decode: () => E.right(1_000) },
@@ -101,6 +119,7 @@ Deno.test("startHost: a command whose bytes the log would change is refused", as
   const codecs = [
     { encode: (text: string) => new DataView(utf8(text).buffer), decode },
     { encode: (text: string) => Float64Array.of(text.charCodeAt(0) / 2), decode },
+    { encode: (text: string) => [{ text }], decode },
     { encode: Buffer.from, decode: (data: Buffer) => E.right(`${data.readUInt8(0)}`) }, // the log has no Buffer
   ];
   for (const commandCodec of codecs) {

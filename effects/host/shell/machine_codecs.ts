@@ -15,7 +15,7 @@ export function logCodec<A>(name: CodecName, codec: Codec<A> | undefined): Codec
   return {
     encode(value) {
       const encoded = codec.encode(value);
-      const data = copyBytes(value, encoded) ?? convertIfLossless(codec, value, encoded);
+      const data = copyBytes(value, encoded) ?? truncateIfLossless(codec, encoded);
       if (data === null) throw new TypeError(notBytes(name, encoded));
       return data;
     },
@@ -45,23 +45,39 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   // Any object converts to an empty array.
   if (numbers.length === 0 && !(Symbol.iterator in encoded) && Object.keys(encoded).join() !== "length") return null;
   const data = new Uint8Array(numbers);
-  return data.every((byte, i) => byte === numbers[i]) ? data : null;
+  return hasNumbers(data, numbers) || hasNumbers(new Int8Array(data.buffer), numbers) ? data : null;
 }
 
-/** Other numbers, as in `[x >> 8, x]`, and nothing for a constant state, are fine if the codec gets the same back. */
-function convertIfLossless<A>(codec: Codec<A>, value: A, encoded: unknown): Bytes | null {
-  const isSequence = Array.isArray(encoded) || ArrayBuffer.isView(encoded);
-  if (!isSequence && typeof (encoded ?? 0) !== "number") return null;
+/** Numbers beyond a byte, as in `[x >> 8, x]`, are fine if the codec gets the same numbers back from their low bytes. */
+function truncateIfLossless<A>(codec: Codec<A>, encoded: unknown): Bytes | null {
+  if (!Array.isArray(encoded) && !ArrayBuffer.isView(encoded)) return null;
+  const numbers = Array.from(encoded as ArrayLike<number>);
+  if (numbers.length === 0 || numbers.some((item) => typeof item !== "number")) return null;
   try {
-    const data = new Uint8Array(encoded as ArrayLike<number>);
+    const data = new Uint8Array(numbers);
     const decoded = codec.decode(data.slice());
-    if (E.isLeft(decoded)) return null;
-    const isSame = isSequence
-      ? data.length > 0 && `${codec.encode(decoded.right)}` === `${encoded}`
-      : findNonJson(value) === null && JSON.stringify(decoded.right) === JSON.stringify(value);
-    return isSame ? data : null;
+    return E.isRight(decoded) && hasNumbers(codec.encode(decoded.right), numbers) ? data : null;
   } catch {
     return null;
+  }
+}
+
+function hasNumbers(sequence: ArrayLike<number>, numbers: readonly number[]): boolean {
+  return sequence.length === numbers.length && numbers.every((item, i) => item === sequence[i]);
+}
+
+/**
+ * For a codec that saves nothing, returns a test of whether a restart would still give the same state. Call it before the
+ * first command, because `decode` may return the very object that `apply` updates.
+ */
+export function equalsEmptySnapshot<State>(codec: Codec<State>): (state: State) => boolean {
+  const jsonOf = (state: State): string | null => findNonJson(state) === null ? JSON.stringify(state) : null;
+  try {
+    const restored = codec.decode(new Uint8Array());
+    const json = E.isRight(restored) ? jsonOf(restored.right) : null;
+    return (state) => json !== null && jsonOf(state) === json;
+  } catch {
+    return () => false;
   }
 }
 

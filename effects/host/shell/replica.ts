@@ -4,7 +4,7 @@ import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { HostMachine } from "./api.ts";
-import { copyBytes, logCodec, notBytes } from "./machine_codecs.ts";
+import { copyBytes, equalsEmptySnapshot, logCodec, notBytes } from "./machine_codecs.ts";
 
 export interface Replica<State = unknown> {
   readonly state: State;
@@ -22,7 +22,13 @@ export function replicaOf<State>(
 ): Replica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
   const stateCodec = logCodec("stateCodec", machine.stateCodec);
-  let state = copyInitial(machine.initial, machine.stateCodec ?? stateCodec, warn);
+  const initialCodec = machine.stateCodec ?? stateCodec;
+  const encoded: unknown = initialCodec.encode(machine.initial);
+  let state = copyInitial(encoded, initialCodec);
+  const isBytes = typeof encoded !== "string" && copyBytes(machine.initial, encoded) !== null;
+  if (!isBytes) warn(notBytes("stateCodec", encoded));
+  const savesNothing = !isBytes && (encoded ?? 0) === 0;
+  const needsNoData = savesNothing ? equalsEmptySnapshot(initialCodec) : () => false;
   return {
     get state() {
       return state;
@@ -45,7 +51,7 @@ export function replicaOf<State>(
         throw new Error(`The machine failed at entry ${index}: ${cause}`, { cause });
       }
     },
-    save: () => stateCodec.encode(state),
+    save: () => needsNoData(state) ? NO_BYTES : stateCodec.encode(state),
     restore(data) {
       const predatesMachine = data.length === 0 && machine.stateCodec === undefined;
       if (!predatesMachine) state = orThrow("The snapshot", stateCodec.decode(data));
@@ -58,13 +64,9 @@ export function replicaOf<State>(
  * gets the type that `encode` returns, such as text or a `Buffer`, because a program that never takes a snapshot works
  * with such a codec.
  */
-function copyInitial<State>(initial: State, codec: Codec<State>, warn: (problem: string) => void): State {
-  const encoded: Bytes = codec.encode(initial);
+function copyInitial<State>(encoded: unknown, codec: Codec<State>): State {
   const copy = isInstance(encoded, Uint8Array) ? Uint8Array.prototype.slice.call(encoded) : encoded;
-  const state = orThrow("The initial state", codec.decode(copy));
-  const isBytes = typeof encoded !== "string" && copyBytes(initial, encoded) !== null;
-  if (!isBytes) warn(notBytes("stateCodec", encoded));
-  return state;
+  return orThrow("The initial state", codec.decode(copy as Bytes));
 }
 
 /** A host without a machine must not skip commands, because its next snapshot would delete them. */
