@@ -49,16 +49,9 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  *
  * @throws If an option is invalid, or if the node cannot be recovered from the storage.
  */
-export function startHost<State = undefined, Command = never, Reply = never>(
-  options: HostOptions<State, Command, Reply> & ForwardOptions,
-): Promise<RunningHost<State, Command, Reply>>;
-/** Runs a node that does not forward. */
-// This signature comes last, because `Parameters<typeof startHost>` takes the last one.
-export function startHost<State = undefined, Command = never, Reply = never>(
-  options: HostOptions<State, Command, Reply>,
-): Promise<RunningHost<State, Command, Reply>>;
-export async function startHost<State, Command, Reply>(
-  options: HostOptions<State, Command, Reply> & ForwardOptions,
+export async function startHost<State = undefined, Command = never, Reply = never>(
+  // With the first alternative, a type that is derived from this parameter does not need `forward`.
+  options: HostOptions<State, Command, Reply> | HostOptions<State, Command, Reply> & ForwardOptions,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {

@@ -78,6 +78,14 @@ export const checkOptions: Required<NonNullable<Parameters<typeof host.checkStor
   timeoutMs: 5,
 };
 
+/** The functions may be passed as values, and wrapped. */
+declare const counters: host.HostOptions<number, number, string>[];
+declare function retried<Args extends unknown[], Result>(run: (...args: Args) => Result): (...args: Args) => Result;
+export const startAll = async (): Promise<number> => (await Promise.all(counters.map(startHost)))[0].state;
+export const startRetried = async (): Promise<number> => (await retried(startHost)(counters[0])).state;
+export const startFast: typeof startHost = (options) => startHost({ ...options, tickMs: 10 });
+export const checkSeeded: typeof checkStorage = (open, options) => checkStorage(open, { ...options, seed: 2 });
+
 export interface OwnLogOptions extends NumberedLogOptions {
   readonly path: string;
 }
