@@ -27,6 +27,8 @@ export const MAX_WAITING: { readonly count: number; readonly bytes: number } = {
 const MAX_SENDERS_PER_MEMBER = 10_000;
 /** The longest wait before a large batch is sent again, in election timeouts. */
 const MAX_REPEAT_TIMEOUTS = 8;
+/** The speed that is assumed for a link before a very large batch is sent again. */
+const BYTES_PER_TICK = 500_000;
 
 export interface BatchHeader extends Header {
   /** Identifies one start of the sending node. */
@@ -71,7 +73,7 @@ export function routeOf(node: Node, { endedTerm, offeredTerm, wasMember }: Learn
 
 /**
  * The ticks until a message is sent again, after it has been sent `copies` times. The copy of a large batch would delay the
- * next batch on a slow link, so it waits for at least an election timeout, and for twice the last batch's round trip.
+ * next batch on a slow link, so it waits for at least an election timeout, and for twice the last measured round trip.
  */
 export function repeatTicks(
   { options: { electionTick } }: Node,
@@ -80,7 +82,8 @@ export function repeatTicks(
   roundTripTicks: number,
 ): number {
   if (bytes <= MAX_SMALL_BYTES) return Math.min(2 ** copies, electionTick);
-  return Math.min(2 ** (copies - 1) * Math.max(electionTick, 2 * roundTripTicks), MAX_REPEAT_TIMEOUTS * electionTick);
+  const firstWait = Math.max(electionTick, 2 * roundTripTicks, bytes / BYTES_PER_TICK);
+  return Math.min(2 ** (copies - 1) * firstWait, MAX_REPEAT_TIMEOUTS * electionTick);
 }
 
 /**

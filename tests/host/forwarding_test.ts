@@ -355,6 +355,23 @@ Deno.test("forward: copies of large batches do not congest a link that is faster
   assertEquals(sentOf(cluster, "ProposeBatch").length, 4 + 2); // the second batch waits behind the copy of the first
 });
 
+Deno.test("forward: the wait for a lost batch does not count as a slow link", async () => {
+  await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+  let toLose = 0;
+  cluster.delaysOf = ({ type }) => type === "ProposeBatch" && toLose-- > 0 ? [] : [1];
+  for (const copies of [2, 1, 1, 1]) {
+    toLose = copies;
+    right(await cluster.clock.waitFor(cluster.host(2).propose("x".repeat(5_000)), copies === 1 ? 1_100 : 3_100));
+  }
+});
+
+landingTest("forward: a very large command is given the time to travel", async () => {
+  await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+  cluster.delaysOf = ({ type }) => type === "ProposeBatch" ? [1_200] : [1];
+  right(await cluster.until(cluster.host(2).propose("x".repeat(8_000_000))));
+  assertEquals(sentOf(cluster, "ProposeBatch").length, 1);
+});
+
 Deno.test("forward: a request that follows an aborted one waits for no tick", async () => {
   await using cluster = await forwardingCluster();
   const host = cluster.host(2);

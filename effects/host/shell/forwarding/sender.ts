@@ -43,9 +43,17 @@ const UNCERTAIN: Outcome<never> = E.left({
 interface Unanswered<Message> {
   readonly message: Message;
   readonly batch: Batch;
+  readonly bytes: number;
   readonly firstSentAt: number;
+  lastSentAt: number;
   copies: number;
-  repeatAt: number;
+}
+
+/** The ticks from a batch's first copy to its first answer. They are a round trip only if no copy was lost. */
+interface Measurement {
+  readonly number: number;
+  readonly ticks: number;
+  missingAnswers: number;
 }
 
 interface UnansweredProposals extends Unanswered<ProposeBatch> {
@@ -75,8 +83,8 @@ export class ForwardingSender {
   readonly #learned = { offeredTerm: 0, endedTerm: 0, wasMember: false };
   #lastNumber = 0;
   #ticks = 0;
-  /** How long the last batch of proposals took to be answered. */
   #roundTripTicks = 0;
+  #measurement: Measurement | null = null;
   /** For how long batches of proposals have followed each other to one leader without a pause. */
   #busyTicks = 0;
   // A node's batches are in this order: the appended ones, the unanswered one, the returned ones, and the new ones. The
@@ -128,15 +136,17 @@ export class ForwardingSender {
   }
 
   receive(response: ProposeBatchResponse | ReadBatchResponse): void {
-    const answers = (message: BatchHeader): boolean =>
-      response.sender === message.sender && response.number === message.number;
+    const answers = ({ number }: Pick<BatchHeader, "number">): boolean =>
+      response.sender === this.#id && response.number === number;
     if (response.type === "ReadBatchResponse") {
       if (this.#reading !== null && answers(this.#reading.message)) this.#reading.index = response.index;
       return;
     }
+    if (this.#measurement !== null && answers(this.#measurement)) return this.#countAnswer(this.#measurement);
     if (this.#proposing === null || !answers(this.#proposing.message)) return;
-    const { batch, firstSentAt, message: { term }, requests, seen } = this.#proposing;
-    this.#roundTripTicks = this.#ticks - firstSentAt;
+    const { batch, copies, firstSentAt, message: { number, term }, requests, seen } = this.#proposing;
+    this.#measurement = { number, ticks: this.#ticks - firstSentAt, missingAnswers: copies };
+    this.#countAnswer(this.#measurement);
     this.#proposing = null;
     if (typeof response.answer === "number") {
       this.#appended.push({ batch, requests, term, first: response.answer, settled: 0 });
@@ -153,7 +163,9 @@ export class ForwardingSender {
     // A batch that has ended would otherwise keep its commands in memory for as long as an earlier one waits.
     this.#appended = this.#appended.filter(isWanted);
     for (const one of [this.#proposing, this.#reading]) {
-      if (isWanted(one) && one.repeatAt <= this.#ticks && this.#isCurrent(one.message)) this.#send(one);
+      if (!isWanted(one) || !this.#isCurrent(one.message)) continue;
+      const wait = repeatTicks(this.#driver.node, one.copies, one.bytes, this.#roundTripTicks);
+      if (this.#ticks >= one.lastSentAt + wait) this.#send(one);
     }
   }
 
@@ -247,15 +259,20 @@ export class ForwardingSender {
   }
 
   #start<Message extends ProposeBatch | ReadBatch>(batch: Batch, message: Message): Unanswered<Message> {
-    const unanswered = { message, batch, firstSentAt: this.#ticks, copies: 0, repeatAt: 0 };
+    const bytes = message.type === "ProposeBatch" ? bytesOf(message.commands) : 0;
+    const unanswered = { message, batch, bytes, firstSentAt: this.#ticks, lastSentAt: this.#ticks, copies: 0 };
     this.#send(unanswered);
     return unanswered;
   }
 
   #send(one: Unanswered<ProposeBatch | ReadBatch>): void {
-    const bytes = one.message.type === "ProposeBatch" ? bytesOf(one.message.commands) : 0;
-    one.repeatAt = this.#ticks + repeatTicks(this.#driver.node, ++one.copies, bytes, this.#roundTripTicks);
+    one.copies++;
+    one.lastSentAt = this.#ticks;
     this.#network.send(one.message);
+  }
+
+  #countAnswer(measurement: Measurement): void {
+    if (--measurement.missingAnswers === 0) this.#roundTripTicks = measurement.ticks;
   }
 }
 
