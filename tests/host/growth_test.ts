@@ -68,7 +68,8 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
 Deno.test("startHost: requests share their signal's listener, and those made together share a timer", async () => {
   const clock = new SimulatedClock();
   let timers = 0;
-  using _ = stub(systemClock, "after", (ms, callback) => (timers++, clock.after(ms, callback)));
+  using _after = stub(systemClock, "after", (ms, callback) => (timers++, clock.after(ms, callback)));
+  using _date = stub(Date, "now", () => clock.now());
   const { host } = await alone({ clock: undefined });
   const controller = new AbortController();
   const { signal } = controller;
@@ -78,7 +79,7 @@ Deno.test("startHost: requests share their signal's listener, and those made tog
     waiting.push(...Array.from({ length: 50 }, () => host.waitForLeader({ signal })));
     await clock.advance(0);
   }
-  assertEquals([timers, getEventListeners(signal, "abort").length], [2 * 20, 1]);
+  assertEquals([timers, getEventListeners(signal, "abort").length], [20, 1]);
   controller.abort();
   assertEquals((await Promise.all(waiting)).map(failureOf), Array(1_000).fill(["Aborted", false]));
   assertEquals(getEventListeners(signal, "abort"), []);
@@ -87,12 +88,13 @@ Deno.test("startHost: requests share their signal's listener, and those made tog
 Deno.test("startHost: a request that shares a timer waits for its whole timeout, and keeps its own limits", async () => {
   const clock = new SimulatedClock();
   let blockedMs = 0;
-  using _ = stub(systemClock, "after", (ms, callback) => clock.after(ms + blockedMs, callback));
+  using _after = stub(systemClock, "after", (ms, callback) => clock.after(ms + blockedMs, callback));
+  using _date = stub(Date, "now", () => clock.now() + blockedMs);
   const { host } = await alone({ clock: undefined });
   const endOf = (timeoutMs: number) => host.waitForLeader({ timeoutMs }).then(() => clock.now());
-  host.read({ timeoutMs: 100 }); // it fails in the next turn
-  blockedMs = 90; // the caller works between its two requests
-  assertEquals(await clock.waitFor(Promise.all([endOf(100), endOf(300)])), [190, 390]);
+  const first = endOf(100);
+  blockedMs = 90; // the caller works between its requests, or advances fake timers
+  assertEquals(await clock.waitFor(Promise.all([first, endOf(100), endOf(300)])), [100, 190, 390]);
 });
 
 Deno.test("startHost: with a clock of the user's, each request has its own timer", async () => {
@@ -121,6 +123,19 @@ landingTest("startHost: a state that cannot be saved stops the host only after 1
   assertEquals(warnings.map((text) => text.includes("JSON cannot hold an instance of Date")), [true]);
   for (let i = 0; i < 10_000; i++) host.propose("a");
   await assertRejects(() => host.stopped, Error, "JSON cannot hold an instance of Date");
+});
+
+landingTest("startHost: once the state can be saved again, large commands cause snapshots again", async () => {
+  using _ = captureWarnings();
+  const host = await soleLeader({
+    machine: { initial: "", apply: (_, text) => [text[0] === "x" ? NaN as never : "", 0] },
+  });
+  for (let i = 0; i < 33; i++) right(await host.propose("x".repeat(2 ** 20)));
+  right(await host.propose("a"));
+  const index = right(await host.takeSnapshot());
+  for (let i = 0; i < 33; i++) right(await host.propose("y".repeat(2 ** 20)));
+  assertEquals(O.toUndefined(host.node.snapshot)?.index, index + 32);
+  await host.close();
 });
 
 /** Node 3 misses entries that the leader has compacted, and then needs `snapshotMs` for each snapshot. */

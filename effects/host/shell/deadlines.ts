@@ -8,16 +8,16 @@ export interface Limits {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Requests that were made together and have the same limits. They share one timer, which costs more than a request. */
+/** Requests with the same limits that were made together. They share one timer, which costs more than a request. */
 export class Deadline<Request> {
   readonly limits: Limits;
   readonly #clock: Pick<Clock, "after">;
   readonly #end: (request: Request, why: "Timeout" | "Aborted") => void;
   readonly #requests = new Set<Request>();
   readonly #releaseSignal?: () => void;
-  #cancelTimer?: Cancel;
+  readonly #cancelTimer?: Cancel;
+  readonly #startedAt: number = Date.now();
   #isOpen = true;
-  #added = 0;
 
   constructor(
     clock: Pick<Clock, "after">,
@@ -27,29 +27,28 @@ export class Deadline<Request> {
     this.#clock = clock;
     this.limits = limits;
     this.#end = end;
-    this.#startTimer();
+    const { timeoutMs } = limits;
+    if (timeoutMs !== Infinity) this.#cancelTimer = clock.after(timeoutMs, () => this.#endAll("Timeout"));
     if (limits.signal !== undefined) {
       // All followers of a signal share one listener.
       const follower = new AbortController();
       follower.signal.addEventListener("abort", () => this.#endAll("Aborted"));
       this.#releaseSignal = follow(follower, [limits.signal]);
     }
-    queueMicrotask(() => {
-      this.#isOpen = false;
-      // The caller may have worked between its requests, and the last one is entitled to its whole timeout too.
-      if (this.#added > 1 && this.#requests.size > 0) this.#startTimer();
-    });
+    queueMicrotask(() => this.#isOpen = false);
   }
 
-  /** A user's clock may advance between two calls that are made together, so it gets a timer for each request. */
+  /**
+   * A request is entitled to its whole timeout, so it joins only within the same millisecond. A caller may work between
+   * two calls, or advance fake timers. A user's clock need not tell the time, so it gets a timer for each request.
+   */
   accepts({ signal, timeoutMs }: Limits): boolean {
-    return this.#isOpen && this.#clock === systemClock && timeoutMs === this.limits.timeoutMs &&
-      signal === this.limits.signal;
+    const hasSameLimits = timeoutMs === this.limits.timeoutMs && signal === this.limits.signal;
+    return this.#isOpen && hasSameLimits && this.#clock === systemClock && Date.now() === this.#startedAt;
   }
 
   add(request: Request): void {
     this.#requests.add(request);
-    this.#added++;
   }
 
   /** Call when a request has ended, for whatever reason. */
@@ -59,12 +58,6 @@ export class Deadline<Request> {
     this.#isOpen = false;
     this.#cancelTimer?.();
     this.#releaseSignal?.();
-  }
-
-  #startTimer(): void {
-    const { timeoutMs } = this.limits;
-    this.#cancelTimer?.();
-    if (timeoutMs !== Infinity) this.#cancelTimer = this.#clock.after(timeoutMs, () => this.#endAll("Timeout"));
   }
 
   #endAll(why: "Timeout" | "Aborted"): void {

@@ -6,7 +6,8 @@ import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 
 export class Snapshots {
-  #every: O.Option<number>;
+  readonly #every: O.Option<number>;
+  #isPostponed = false;
   /** The weight of the entries in memory up to the last snapshot. */
   #oldWeight = 0;
   /** The weight of the applied entries after it. */
@@ -23,20 +24,22 @@ export class Snapshots {
   /** A received snapshot has replaced the whole log. */
   restored(): void {
     this.#oldWeight = this.#newWeight = 0;
+    this.#isPostponed = false;
   }
 
   isDue(node: Node): boolean {
     const snapshotBytes = O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0;
     const entries = node.applied - snapshotIndex(node);
-    return isSnapshotDue({ entries, weight: this.#newWeight, snapshotBytes }, this.#every);
+    const every = this.#isPostponed ? O.some(SHORT_LOG.entries) : this.#every;
+    return isSnapshotDue({ entries, weight: this.#newWeight, snapshotBytes }, every);
   }
 
   /**
    * Call if the machine cannot be saved. If only the log's weight has asked for the snapshot, the host can do without it,
-   * and counts entries from now on. A program that never reaches that count must keep running. Returns whether it can.
+   * and counts entries until the next one. A program that never reaches that count must keep running. Returns whether it can.
    */
   postpone(node: Node): boolean {
-    if (O.isNone(this.#every)) this.#every = O.some(SHORT_LOG.entries);
+    this.#isPostponed = O.isNone(this.#every);
     return !this.isDue(node);
   }
 
@@ -46,6 +49,7 @@ export class Snapshots {
     const { index, weight } = compaction(node.log, old, needed, bytes);
     this.#oldWeight = weight + this.#newWeight;
     this.#newWeight = 0;
+    this.#isPostponed = false;
     return { type: "Compact", index };
   }
 }
