@@ -110,9 +110,12 @@ Deno.test("a lost header, or a test's line that is lost with its neighbors, accu
   }
 });
 
-Deno.test("a program's own line, across which nodes keep running, does not let a gap hide a violation", () => {
+Deno.test("a program's own line that begins no run does not let a gap hide a violation", () => {
   const [first, second, third, restarted] = numbered(doubleVote((one) => one.restart(3, "n3", { vote: O.none })));
   const withGap = [...third, ...first.toSpliced(-2, 1), ...second, ...restarted];
   assertStringIncludes(check(withGap).findings.join(), "two-votes");
-  assertEquals(check(withGap.toSpliced(third.length + 2, 0, "raftfold: test is ready")), check(withGap));
+  const own = "raftfold: test is ready";
+  assertEquals(check(withGap.toSpliced(third.length + 2, 0, own)), check(withGap));
+  assertEquals(check(withGap.toSpliced(third.length + 2, 0, own, own)), check(withGap));
+  assertEquals(check([...withGap, own]), check(withGap));
 });

@@ -58,8 +58,14 @@ export function markRuns(
   runs.uniteByMessages(whole.logs.some(({ recorder }) => recorder?.isInLossyLog));
   const ignored = [...runs.ignored, ...unordered];
   // A program may print such lines for its own reasons. If none counts, a gap cannot stand for a lost one either.
-  const ignoredLines = new Set(ignored.map(({ line }) => line));
-  if (spans.all.every(({ line, name }) => name === null || ignoredLines.has(line))) return { ...whole, ignored };
+  const testsWithSteps = new Set<string>();
+  for (const log of unnumbered.logs) testsWithSteps.add(spanOf(log).testKey);
+  for (const { events } of [...numbered.logs, ...numbered.excerpts]) {
+    events.forEach(({ line }) => testsWithSteps.add(spans.at(line).testKey));
+  }
+  const beginsRun = (span: TestSpan): boolean =>
+    span.name !== null && testsWithSteps.has(span.key) && runs.runOf(span) !== runs.runOf(span.previous ?? span);
+  if (!spans.all.some(beginsRun)) return { ...whole, ignored };
   const runAt = (line: number): MarkedRun => runs.runOf(spans.at(line));
   return {
     logs: [
