@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { AREAS } from "../support/areas.ts";
 import { runProcess } from "../support/process.ts";
-import { landingTest } from "../support/tiers.ts";
+import { releaseTest } from "../support/tiers.ts";
 
 async function ci(...args: string[]): Promise<string> {
   const { code, stdout } = await runProcess("bash", [".ci/run", ...args], { cwd: new URL("../../", import.meta.url) });
@@ -38,7 +38,7 @@ async function selectedSteps(steps: Step[], ...args: string[]): Promise<Step[]> 
   );
 }
 
-landingTest("the areas of --all, and the jobs, select each step once; only --all has the mutants", async () => {
+releaseTest("the areas of --all, and the jobs, select each step once; only --all has the mutants", async () => {
   const help = await ci("--help");
   const steps = stepsIn(help);
   const names = steps.map(({ name }) => name);

@@ -1,11 +1,11 @@
 /** A log that would exhaust the heap is refused, and `replay` needs no heap for the lines of `recordLog`. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 import { ROOT } from "./command_line.ts";
 
-landingTest("in a small heap, replay checks a long log, and explain says what to do", async () => {
+releaseTest("in a small heap, replay checks a long log, and explain says what to do", async () => {
   const file = `${tempDirectory()}/long.jsonl`;
   const tick = '{"node":1,"message":{"type":"Tick","random":0.5}}\n';
   await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(250_000)}`);

@@ -2,7 +2,7 @@
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import type { HostMachine } from "../../../effects/host/mod.ts";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import {
   type Command,
   commandsOf,
@@ -125,7 +125,7 @@ Deno.test("checkMachine refuses a call that would check nothing", () => {
   }
 });
 
-landingTest("checkMachine finds the first faulty command between the checkpoints of a large state", () => {
+releaseTest("checkMachine finds the first faulty command between the checkpoints of a large state", () => {
   const many = Array.from({ length: 700 }, (_, n): Command => ({ op: "put", key: `k${n}`, n }));
   assertLess(checkMachine(storing(({ n }) => [n]), { commands: many }).restores, many.length / 2);
   for (const fault of [() => Date.now(), () => new Date(0), () => ({ toJSON: () => JSON.parse("") })]) {

@@ -4,7 +4,7 @@ import { translateLogs } from "../../../effects/replay/message_log/translate.ts"
 import { buildLoggedTimeline, storiesByTest } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { inFolder } from "../../support/directory.ts";
-import { LANDING } from "../../support/tiers.ts";
+import { RELEASE } from "../../support/tiers.ts";
 
 const STATE = "vote=0 elapsed=0 commit=0 last=1 log=[1/2] match=map[7:0 8:0]";
 const FIELDS = "LogTerm:0 Index:0 Entries:[] Commit:0 Snapshot:<nil> Reject:false";
@@ -32,7 +32,7 @@ Deno.test("each test has its own timeline, the failed one first, and a missing s
 });
 
 Deno.test({
-  ...LANDING,
+  ...RELEASE,
   ...inBrowser("the page opens the failed test and switches to another", (page) =>
     inFolder(async (folder) => {
       await Deno.writeTextFile(`${folder}/test.log`, LOG.join("\n"));
