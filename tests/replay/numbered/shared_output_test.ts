@@ -117,5 +117,5 @@ Deno.test("a program's own line that begins no run does not let a gap hide a vio
   const own = "raftfold: test is ready";
   assertEquals(check(withGap.toSpliced(third.length + 2, 0, own)), check(withGap));
   assertEquals(check(withGap.toSpliced(third.length + 2, 0, own, own)), check(withGap));
-  assertEquals(check([...withGap, own]), check(withGap));
+  assertEquals(check([...withGap, own, "raftfold: applied 1 2 a"]), check(withGap));
 });

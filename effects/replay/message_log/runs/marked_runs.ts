@@ -61,7 +61,9 @@ export function markRuns(
   const testsWithSteps = new Set<string>();
   for (const log of unnumbered.logs) testsWithSteps.add(spanOf(log).testKey);
   for (const { events } of [...numbered.logs, ...numbered.excerpts]) {
-    events.forEach(({ line }) => testsWithSteps.add(spans.at(line).testKey));
+    events.forEach((event) => {
+      if (!isStatement(event)) testsWithSteps.add(spans.at(event.line).testKey);
+    });
   }
   const beginsRun = (span: TestSpan): boolean =>
     span.name !== null && testsWithSteps.has(span.key) && runs.runOf(span) !== runs.runOf(span.previous ?? span);
