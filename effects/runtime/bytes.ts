@@ -1,6 +1,8 @@
 // Keys and values as bytes. Their order is that of `memcmp` and of SQLite.
 import type { Bytes } from "../../core/entry.ts";
 
+export { equalBytes } from "../../core/bytes.ts";
+
 /** Compares lexicographically: negative if `a` sorts first, 0 if equal, otherwise positive. A prefix sorts first. */
 export function compareBytes(a: Bytes, b: Bytes): number {
   const length = a.length < b.length ? a.length : b.length;
@@ -9,10 +11,6 @@ export function compareBytes(a: Bytes, b: Bytes): number {
     if (difference !== 0) return difference;
   }
   return a.length - b.length;
-}
-
-export function equalBytes(a: Bytes, b: Bytes): boolean {
-  return a.length === b.length && compareBytes(a, b) === 0;
 }
 
 export function concatBytes(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {

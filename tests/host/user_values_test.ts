@@ -101,6 +101,11 @@ Deno.test("startHost: a snapshot may be other numbers, or nothing, if the codec 
       decode: ([high, low]: Uint8Array) => E.right(high << 8 | low),
     },
     { encode: (n: number) => [n >> 8, n], decode: ([high, low]: Uint8Array) => E.right(high << 8 | low & 255) },
+    { encode: (n: number) => [n > 0], decode: ([bit]: Uint8Array) => E.right(bit * 1_000) },
+    {
+      encode: (n: number) => n > 0 ? undefined : Uint8Array.of(0),
+      decode: (data: Uint8Array) => E.right(data.length ? 0 : 1_000),
+    },
     { encode() {}, decode: () => E.right(1_000) },
     { encode: () => 0, decode: () => E.right(1_000) },
   ];
@@ -120,6 +125,7 @@ Deno.test("startHost: a command whose bytes the log would change is refused", as
     { encode: (text: string) => new DataView(utf8(text).buffer), decode },
     { encode: (text: string) => Float64Array.of(text.charCodeAt(0) / 2), decode },
     { encode: (text: string) => [{ text }], decode },
+    { encode: (text: string) => [text === "a" ? -5 : 5], decode },
     { encode: Buffer.from, decode: (data: Buffer) => E.right(`${data.readUInt8(0)}`) }, // the log has no Buffer
   ];
   for (const commandCodec of codecs) {

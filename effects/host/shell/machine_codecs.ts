@@ -1,6 +1,7 @@
 // Converts a machine's commands and state to bytes and back. The log keeps those bytes for good, so it takes nothing from
 // a user's codec that is not bytes, and shares no memory with one.
 import * as E from "fp-ts/lib/Either.js";
+import { equalBytes } from "../../../core/bytes.ts";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
@@ -9,15 +10,23 @@ import { pooledEncoder } from "./pooled_text.ts";
 
 type CodecName = "commandCodec" | "stateCodec";
 
-/** Wraps the user's codec, or returns the default one. Its `encode` throws for a value that the log cannot hold. */
-export function logCodec<A>(name: CodecName, codec: Codec<A> | undefined): Codec<A> {
+/**
+ * Wraps the user's codec, or returns the default one. Its `encode` throws for a value that the log cannot hold. The user's
+ * `encode` may return nothing for a value that `needsNoData`.
+ */
+export function logCodec<A>(
+  name: CodecName,
+  codec: Codec<A> | undefined,
+  needsNoData?: (value: A) => boolean,
+): Codec<A> {
   if (codec === undefined) return plainJson(name);
   return {
     encode(value) {
       const encoded = codec.encode(value);
       const data = copyBytes(value, encoded) ?? truncateIfLossless(codec, encoded);
-      if (data === null) throw new TypeError(notBytes(name, encoded));
-      return data;
+      if (data !== null) return data;
+      if (!encoded && needsNoData?.(value)) return NO_BYTES;
+      throw new TypeError(notBytes(name, encoded));
     },
     decode: (data) => codec.decode(data.slice()), // the result may be a view, which `apply` then updates in place
   };
@@ -35,7 +44,7 @@ export function notBytes(name: CodecName, encoded: unknown): string {
  * would turn text, a promise or an object into an empty array, and would truncate larger numbers.
  */
 export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
-  if (isInstance(encoded, Uint8Array)) return new Uint8Array(encoded);
+  if (isInstance(encoded, Uint8Array) || isInstance(encoded, Int8Array)) return new Uint8Array(encoded);
   const isStateless = (value ?? encoded ?? null) === null;
   if (isStateless || encoded === "") return NO_BYTES;
   if (typeof encoded !== "object" || encoded === null) return null;
@@ -45,35 +54,28 @@ export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
   // Any object converts to an empty array.
   if (numbers.length === 0 && !(Symbol.iterator in encoded) && Object.keys(encoded).join() !== "length") return null;
   const data = new Uint8Array(numbers);
-  return hasNumbers(data, numbers) || hasNumbers(new Int8Array(data.buffer), numbers) ? data : null;
+  return equalBytes(data, numbers) ? data : null;
 }
 
 /** Numbers beyond a byte, as in `[x >> 8, x]`, are fine if the codec gets the same numbers back from their low bytes. */
 function truncateIfLossless<A>(codec: Codec<A>, encoded: unknown): Bytes | null {
-  if (!Array.isArray(encoded) && !ArrayBuffer.isView(encoded)) return null;
-  const numbers = Array.from(encoded as ArrayLike<number>);
-  if (numbers.length === 0 || numbers.some((item) => typeof item !== "number")) return null;
   try {
+    const numbers = Array.from(encoded as ArrayLike<number>);
+    const isNumeric = numbers.every((item) => typeof item === "number" || typeof item === "boolean");
+    if (numbers.length === 0 || !isNumeric) return null;
     const data = new Uint8Array(numbers);
     const decoded = codec.decode(data.slice());
-    return E.isRight(decoded) && hasNumbers(codec.encode(decoded.right), numbers) ? data : null;
+    return E.isRight(decoded) && equalBytes(codec.encode(decoded.right), numbers) ? data : null;
   } catch {
     return null;
   }
 }
 
-function hasNumbers(sequence: ArrayLike<number>, numbers: readonly number[]): boolean {
-  return sequence.length === numbers.length && numbers.every((item, i) => item === sequence[i]);
-}
-
-/**
- * For a codec that saves nothing, returns a test of whether a restart would still give the same state. Call it before the
- * first command, because `decode` may return the very object that `apply` updates.
- */
+/** Returns a test of whether a state equals the one that `codec` decodes from an empty snapshot now. */
 export function equalsEmptySnapshot<State>(codec: Codec<State>): (state: State) => boolean {
   const jsonOf = (state: State): string | null => findNonJson(state) === null ? JSON.stringify(state) : null;
   try {
-    const restored = codec.decode(new Uint8Array());
+    const restored = codec.decode(NO_BYTES.slice());
     const json = E.isRight(restored) ? jsonOf(restored.right) : null;
     return (state) => json !== null && jsonOf(state) === json;
   } catch {

@@ -21,14 +21,15 @@ export function replicaOf<State>(
   warn: (problem: string) => void = () => {},
 ): Replica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
-  const stateCodec = logCodec("stateCodec", machine.stateCodec);
-  const initialCodec = machine.stateCodec ?? stateCodec;
-  const encoded: unknown = initialCodec.encode(machine.initial);
-  let state = copyInitial(encoded, initialCodec);
-  const isBytes = typeof encoded !== "string" && copyBytes(machine.initial, encoded) !== null;
-  if (!isBytes) warn(notBytes("stateCodec", encoded));
-  const savesNothing = !isBytes && (encoded ?? 0) === 0;
-  const needsNoData = savesNothing ? equalsEmptySnapshot(initialCodec) : () => false;
+  const codec = machine.stateCodec ?? logCodec<State>("stateCodec", undefined);
+  const encoded: unknown = codec.encode(machine.initial);
+  // A codec that never saves anything may decode to the live state, so it is asked before that state changes.
+  const needsNoData = encoded ? (state: State) => equalsEmptySnapshot(codec)(state) : equalsEmptySnapshot(codec);
+  const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoData);
+  let state = copyInitial(encoded, codec);
+  if (typeof encoded === "string" || copyBytes(machine.initial, encoded) === null) {
+    warn(notBytes("stateCodec", encoded));
+  }
   return {
     get state() {
       return state;
@@ -51,7 +52,7 @@ export function replicaOf<State>(
         throw new Error(`The machine failed at entry ${index}: ${cause}`, { cause });
       }
     },
-    save: () => needsNoData(state) ? NO_BYTES : stateCodec.encode(state),
+    save: () => stateCodec.encode(state),
     restore(data) {
       const predatesMachine = data.length === 0 && machine.stateCodec === undefined;
       if (!predatesMachine) state = orThrow("The snapshot", stateCodec.decode(data));
