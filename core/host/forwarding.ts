@@ -15,6 +15,7 @@
 // Reads. The sender asks for a read index, which the leader confirms as it does for its own reads. The sender waits until
 // it has applied that index. A read has no effect, so it may be repeated at any leader.
 import * as O from "fp-ts/lib/Option.js";
+import { equalBytes } from "../bytes.ts";
 import { positionOf } from "../configuration.ts";
 import type { Bytes, Entry, EntryId, NodeId } from "../entry.ts";
 import type { Header } from "../message.ts";
@@ -73,17 +74,24 @@ export function routeOf(node: Node, { endedTerm, offeredTerm, wasMember }: Learn
 
 /**
  * The ticks until a message is sent again, after it has been sent `copies` times. The copy of a large batch would delay the
- * next batch on a slow link, so it waits for at least an election timeout, and for twice the last measured round trip.
+ * next batch on a slow link, so it waits for at least an election timeout, and for the sender's *backoff*.
+ *
+ * As in TCP, the backoff doubles with each copy and carries over to the next batch, which may queue behind those copies.
+ * An answer replaces it by the measured time, and it drains while the sender has no batch in flight.
  */
 export function repeatTicks(
   { options: { electionTick } }: Node,
   copies: number,
   bytes: number,
-  roundTripTicks: number,
+  backoff: number,
 ): number {
   if (bytes <= MAX_SMALL_BYTES) return Math.min(2 ** copies, electionTick);
-  const firstWait = Math.max(electionTick, 2 * roundTripTicks, bytes / BYTES_PER_TICK);
-  return Math.min(2 ** (copies - 1) * firstWait, MAX_REPEAT_TIMEOUTS * electionTick);
+  return Math.min(Math.max(electionTick, backoff, bytes / BYTES_PER_TICK), MAX_REPEAT_TIMEOUTS * electionTick);
+}
+
+/** The backoff after a batch was answered `ticks` after its first copy. With several copies, that may be mostly a wait. */
+export function backoffAfterAnswer(ticks: number, copies: number): number {
+  return ticks * (copies === 1 ? 2 : 1.25);
 }
 
 /**
@@ -104,7 +112,7 @@ export function countUncertain(batch: ProposeBatch, before: number, seen: readon
   if (seen.length < applied.index - before) return commands.length;
   let count = 0;
   for (const entry of seen) {
-    if (count < commands.length && entry.term === term && isSame(entry.data, commands[count])) count++;
+    if (count < commands.length && entry.term === term && equalBytes(entry.data, commands[count])) count++;
   }
   return count;
 }
@@ -158,8 +166,4 @@ export function bytesOf(commands: readonly Bytes[]): number {
 function hasRoom({ commit, log, own }: Leader, commands: readonly Bytes[]): boolean {
   const count = log.lastIndex - commit + commands.length;
   return count <= MAX_WAITING.count && own.uncommittedSize + bytesOf(commands) <= MAX_WAITING.bytes;
-}
-
-function isSame(a: Bytes, b: Bytes): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

@@ -55,7 +55,7 @@ export const UNKNOWN_SIZE: number = -1;
 
 const ids: JsonCodec<readonly number[]> = arrayOf(nonNegativeInteger);
 const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
-const HEADER: FieldsOf<Header> = {
+export const HEADER: FieldsOf<Header> = {
   from: required(nonNegativeInteger),
   to: required(nonNegativeInteger),
   term: required(nonNegativeInteger),

@@ -355,13 +355,31 @@ Deno.test("forward: copies of large batches do not congest a link that is faster
   assertEquals(sentOf(cluster, "ProposeBatch").length, 4 + 2); // the second batch waits behind the copy of the first
 });
 
-Deno.test("forward: the wait for a lost batch does not count as a slow link", async () => {
+Deno.test("forward: a slow link recovers from a lost answer", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+  let linkFreeAt = 0;
+  cluster.delaysOf = ({ type }) => {
+    if (type === "ProposeBatchResponse" && sentOf(cluster, type).length === 2) return [];
+    if (type !== "ProposeBatch") return [1];
+    linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + 2_600;
+    return [linkFreeAt - cluster.clock.now()];
+  };
+  const outcomes = [];
+  for (let i = 0; i < 8; i++) outcomes.push(await cluster.until(cluster.host(2).propose("x".repeat(5_000))));
+  outcomes.slice(4).forEach(right);
+});
+
+Deno.test("forward: lost copies and an earlier delay do not keep a batch from being repeated", async () => {
+  await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+  const propose = () => cluster.host(2).propose("x".repeat(5_000));
+  cluster.delaysOf = ({ type }) => type === "ProposeBatch" ? [4_500] : [1];
+  right(await cluster.until(propose()));
+  await cluster.clock.advance(6_000);
   let toLose = 0;
   cluster.delaysOf = ({ type }) => type === "ProposeBatch" && toLose-- > 0 ? [] : [1];
-  for (const copies of [2, 1, 1, 1]) {
-    toLose = copies;
-    right(await cluster.clock.waitFor(cluster.host(2).propose("x".repeat(5_000)), copies === 1 ? 1_100 : 3_100));
+  for (const limitMs of [1_100, 1_500, 1_900, 2_400]) {
+    toLose = 1;
+    right(await cluster.clock.waitFor(propose(), limitMs));
   }
 });
 

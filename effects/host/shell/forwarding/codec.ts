@@ -2,6 +2,7 @@
 import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { BatchMessage } from "../../../../core/host/forwarding.ts";
+import { HEADER } from "../../../json/message.ts";
 import { completeStruct, type Field, required } from "../../../json/struct.ts";
 import { bytes } from "../../../json/text_bytes.ts";
 import { arrayOf, type JsonCodec, nonNegativeInteger, taggedUnion } from "../../../json/values.ts";
@@ -28,14 +29,7 @@ export const BATCH_MESSAGE: JsonCodec<BatchMessage> = taggedUnion(
   "message",
   Object.fromEntries(
     Object.entries(FIELDS).map(([type, fields]) => {
-      const header = {
-        type: required(t.literal(type)),
-        from: integer,
-        to: integer,
-        term: integer,
-        sender,
-        number: integer,
-      };
+      const header = { type: required(t.literal(type)), ...HEADER, sender, number: integer };
       return [type, completeStruct(`a ${type}`, { ...header, ...fields }) as JsonCodec<BatchMessage>];
     }),
   ),

@@ -3,6 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type NodeId, proposal } from "../../../../core/entry.ts";
 import {
+  backoffAfterAnswer,
   type BatchHeader,
   bytesOf,
   countUncertain,
@@ -43,17 +44,9 @@ const UNCERTAIN: Outcome<never> = E.left({
 interface Unanswered<Message> {
   readonly message: Message;
   readonly batch: Batch;
-  readonly bytes: number;
   readonly firstSentAt: number;
   lastSentAt: number;
   copies: number;
-}
-
-/** The ticks from a batch's first copy to its first answer. They are a round trip only if no copy was lost. */
-interface Measurement {
-  readonly number: number;
-  readonly ticks: number;
-  missingAnswers: number;
 }
 
 interface UnansweredProposals extends Unanswered<ProposeBatch> {
@@ -83,8 +76,8 @@ export class ForwardingSender {
   readonly #learned = { offeredTerm: 0, endedTerm: 0, wasMember: false };
   #lastNumber = 0;
   #ticks = 0;
-  #roundTripTicks = 0;
-  #measurement: Measurement | null = null;
+  /** In ticks. See `repeatTicks`. */
+  #backoff = 0;
   /** For how long batches of proposals have followed each other to one leader without a pause. */
   #busyTicks = 0;
   // A node's batches are in this order: the appended ones, the unanswered one, the returned ones, and the new ones. The
@@ -136,17 +129,14 @@ export class ForwardingSender {
   }
 
   receive(response: ProposeBatchResponse | ReadBatchResponse): void {
-    const answers = ({ number }: Pick<BatchHeader, "number">): boolean =>
-      response.sender === this.#id && response.number === number;
+    const answers = ({ number }: BatchHeader): boolean => response.sender === this.#id && response.number === number;
     if (response.type === "ReadBatchResponse") {
       if (this.#reading !== null && answers(this.#reading.message)) this.#reading.index = response.index;
       return;
     }
-    if (this.#measurement !== null && answers(this.#measurement)) return this.#countAnswer(this.#measurement);
     if (this.#proposing === null || !answers(this.#proposing.message)) return;
-    const { batch, copies, firstSentAt, message: { number, term }, requests, seen } = this.#proposing;
-    this.#measurement = { number, ticks: this.#ticks - firstSentAt, missingAnswers: copies };
-    this.#countAnswer(this.#measurement);
+    const { batch, copies, firstSentAt, message: { term }, requests, seen } = this.#proposing;
+    this.#backoff = backoffAfterAnswer(this.#ticks - firstSentAt, copies);
     this.#proposing = null;
     if (typeof response.answer === "number") {
       this.#appended.push({ batch, requests, term, first: response.answer, settled: 0 });
@@ -162,10 +152,14 @@ export class ForwardingSender {
     this.#busyTicks = isWanted(this.#proposing) && this.#isCurrent(this.#proposing.message) ? this.#busyTicks + 1 : 0;
     // A batch that has ended would otherwise keep its commands in memory for as long as an earlier one waits.
     this.#appended = this.#appended.filter(isWanted);
+    if (this.#proposing === null) this.#backoff--;
     for (const one of [this.#proposing, this.#reading]) {
       if (!isWanted(one) || !this.#isCurrent(one.message)) continue;
-      const wait = repeatTicks(this.#driver.node, one.copies, one.bytes, this.#roundTripTicks);
-      if (this.#ticks >= one.lastSentAt + wait) this.#send(one);
+      const bytes = one.message.type === "ProposeBatch" ? bytesOf(one.message.commands) : 0;
+      const wait = repeatTicks(this.#driver.node, one.copies, bytes, this.#backoff);
+      if (this.#ticks < one.lastSentAt + wait) continue;
+      this.#backoff = Math.max(this.#backoff, 2 * wait);
+      this.#send(one);
     }
   }
 
@@ -259,8 +253,7 @@ export class ForwardingSender {
   }
 
   #start<Message extends ProposeBatch | ReadBatch>(batch: Batch, message: Message): Unanswered<Message> {
-    const bytes = message.type === "ProposeBatch" ? bytesOf(message.commands) : 0;
-    const unanswered = { message, batch, bytes, firstSentAt: this.#ticks, lastSentAt: this.#ticks, copies: 0 };
+    const unanswered = { message, batch, firstSentAt: this.#ticks, lastSentAt: this.#ticks, copies: 0 };
     this.#send(unanswered);
     return unanswered;
   }
@@ -269,10 +262,6 @@ export class ForwardingSender {
     one.copies++;
     one.lastSentAt = this.#ticks;
     this.#network.send(one.message);
-  }
-
-  #countAnswer(measurement: Measurement): void {
-    if (--measurement.missingAnswers === 0) this.#roundTripTicks = measurement.ticks;
   }
 }
 
