@@ -30,6 +30,8 @@ const MAX_SENDERS_PER_MEMBER = 10_000;
 const MAX_REPEAT_TIMEOUTS = 8;
 /** The speed that is assumed for a link before a very large batch is sent again. */
 const BYTES_PER_TICK = 500_000;
+/** How much the backoff drains in an idle tick. At this rate, a pause causes an extra copy only if the link has time for it. */
+export const BACKOFF_DRAIN: number = 0.25;
 
 export interface BatchHeader extends Header {
   /** Identifies one start of the sending node. */

@@ -369,12 +369,30 @@ Deno.test("forward: a slow link recovers from a lost answer", async () => {
   outcomes.slice(4).forEach(right);
 });
 
+landingTest("forward: pauses between large batches do not let their copies congest a slow link", async () => {
+  for (const [copyMs, periodMs] of [[3_000, 6_500], [3_500, 8_000], [4_000, 10_000]]) {
+    await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
+    let linkFreeAt = 0;
+    cluster.delaysOf = ({ type }) => {
+      if (type !== "ProposeBatch") return [1];
+      linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + copyMs;
+      return [linkFreeAt - cluster.clock.now()];
+    };
+    const outcomes = [];
+    for (let i = 0; i < 8; i++) {
+      outcomes.push(cluster.host(2).propose("x".repeat(5_000)));
+      await cluster.clock.advance(periodMs);
+    }
+    (await Promise.all(outcomes)).slice(4).forEach(right);
+  }
+});
+
 Deno.test("forward: lost copies and an earlier delay do not keep a batch from being repeated", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
   const propose = () => cluster.host(2).propose("x".repeat(5_000));
   cluster.delaysOf = ({ type }) => type === "ProposeBatch" ? [4_500] : [1];
   right(await cluster.until(propose()));
-  await cluster.clock.advance(6_000);
+  await cluster.clock.advance(20_000);
   let toLose = 0;
   cluster.delaysOf = ({ type }) => type === "ProposeBatch" && toLose-- > 0 ? [] : [1];
   for (const limitMs of [1_100, 1_500, 1_900, 2_400]) {

@@ -3,6 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type NodeId, proposal } from "../../../../core/entry.ts";
 import {
+  BACKOFF_DRAIN,
   backoffAfterAnswer,
   type BatchHeader,
   bytesOf,
@@ -152,7 +153,7 @@ export class ForwardingSender {
     this.#busyTicks = isWanted(this.#proposing) && this.#isCurrent(this.#proposing.message) ? this.#busyTicks + 1 : 0;
     // A batch that has ended would otherwise keep its commands in memory for as long as an earlier one waits.
     this.#appended = this.#appended.filter(isWanted);
-    if (this.#proposing === null) this.#backoff--;
+    if (this.#proposing === null) this.#backoff -= BACKOFF_DRAIN;
     for (const one of [this.#proposing, this.#reading]) {
       if (!isWanted(one) || !this.#isCurrent(one.message)) continue;
       const bytes = one.message.type === "ProposeBatch" ? bytesOf(one.message.commands) : 0;
