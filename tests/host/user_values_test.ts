@@ -37,6 +37,8 @@ Deno.test("startHost: a snapshot that is not bytes stops the host, and all data 
     DataView: (text) => new DataView(utf8(text).buffer),
     "array of strings": (text) => ["text", text],
     "wide numbers": (text) => Uint32Array.of(1_000, ...utf8(text)),
+    BigInt64Array: (text) => BigInt64Array.of(BigInt(text.length)),
+    "array of bigints": (text) => [BigInt(text.length)],
     "array of objects": (text) => [{ text }],
     Map: (text) => new Map([["text", text]]),
   };
@@ -50,6 +52,22 @@ Deno.test("startHost: a snapshot that is not bytes stops the host, and all data 
     await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array", name);
     assertEquals((await soleLeader({ storage, ...withStateCodec(utf8) })).state, "a", name);
   }
+});
+
+Deno.test("startHost: small numbers in a wide array are refused if the codec reads them from its buffer", async () => {
+  using warnings = captureWarnings();
+  const stateCodec = {
+    encode: (numbers: number[]) => Uint32Array.from(numbers),
+    decode: ({ buffer }: Uint8Array) => E.right([...new Uint32Array(buffer)]),
+  };
+  const machine = { initial: [0, 0, 0, 0], apply: () => [[1, 2, 0, 0], 0], stateCodec } as never;
+  const options = { storage: memoryHostStorage(), machine };
+  const host = await soleLeader(options);
+  assertEquals(warnings.length, 1);
+  right(await host.propose("a"));
+  host.takeSnapshot();
+  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
+  assertEquals<unknown>((await soleLeader(options)).state, [1, 2, 0, 0]);
 });
 
 Deno.test("startHost: a codec that saves nothing is refused, even if it decodes to the live state", async () => {

@@ -5,7 +5,6 @@ import { equalBytes } from "../../../core/bytes.ts";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
-import { isInstance } from "../../runtime/realm.ts";
 import { pooledEncoder } from "./pooled_text.ts";
 
 type CodecName = "commandCodec" | "stateCodec";
@@ -23,7 +22,7 @@ export function logCodec<A>(
   return {
     encode(value) {
       const encoded = codec.encode(value);
-      const data = copyBytes(value, encoded) ?? truncateIfLossless(codec, encoded);
+      const data = toBytes(codec, value, encoded);
       if (data !== null) return data;
       if (!encoded && needsNoData?.(value)) return NO_BYTES;
       throw new TypeError(notBytes(name, encoded));
@@ -34,40 +33,44 @@ export function logCodec<A>(
 
 /** Says what is wrong with the result of `encode`, without quoting the user's data. */
 export function notBytes(name: CodecName, encoded: unknown): string {
-  const isObject = typeof encoded === "object" && encoded !== null;
-  const kind = isObject ? `an instance of ${encoded.constructor?.name}` : `a value of type ${typeof encoded}`;
-  return `${name}.encode must return a Uint8Array, got ${kind}. Convert text with new TextEncoder().encode(text).`;
+  return `${name}.encode must return a Uint8Array, got ${kindOf(encoded)}. Convert text with a TextEncoder.`;
+}
+
+function kindOf(value: unknown): string {
+  const isObject = typeof value === "object" && value !== null;
+  return isObject ? `an instance of ${value.constructor?.name}` : `a value of type ${typeof value}`;
 }
 
 /**
- * Copies the bytes that a codec has returned for `value`, or returns null if they are not bytes. `new Uint8Array` alone
- * would turn text, a promise or an object into an empty array, and would truncate larger numbers.
+ * Copies what the codec has returned for `value`, or returns null if bytes cannot hold it. `new Uint8Array` alone would
+ * turn text, a promise or an object into an empty array, and would truncate larger numbers.
  */
-export function copyBytes(value: unknown, encoded: unknown): Bytes | null {
-  if (isInstance(encoded, Uint8Array) || isInstance(encoded, Int8Array)) return new Uint8Array(encoded);
+export function toBytes<A>(codec: Codec<A>, value: A, encoded: unknown): Bytes | null {
+  const width = (encoded as Uint8Array | undefined)?.BYTES_PER_ELEMENT; // of a typed array, from any realm
+  if (width === 1) return new Uint8Array(encoded as Uint8Array);
   const isStateless = (value ?? encoded ?? null) === null;
   if (isStateless || encoded === "") return NO_BYTES;
   if (typeof encoded !== "object" || encoded === null) return null;
   const isBuffer = Object.prototype.toString.call(encoded).endsWith("ArrayBuffer]");
   if (isBuffer) return new Uint8Array(encoded as ArrayBuffer).slice();
   const numbers = Array.from(encoded as ArrayLike<number>);
-  // Any object converts to an empty array.
-  if (numbers.length === 0 && !(Symbol.iterator in encoded) && Object.keys(encoded).join() !== "length") return null;
+  if (numbers.length === 0) {
+    // Any object converts to an empty array.
+    return Symbol.iterator in encoded || Object.keys(encoded).join() === "length" ? NO_BYTES : null;
+  }
+  if (!numbers.every((item) => typeof item === "number" || typeof item === "boolean")) return null;
   const data = new Uint8Array(numbers);
-  return equalBytes(data, numbers) ? data : null;
+  // Even if its numbers are small, the codec may expect all bytes of a wider typed array.
+  return (!width && equalBytes(data, numbers)) || recovers(codec, data, numbers) ? data : null;
 }
 
 /** Numbers beyond a byte, as in `[x >> 8, x]`, are fine if the codec gets the same numbers back from their low bytes. */
-function truncateIfLossless<A>(codec: Codec<A>, encoded: unknown): Bytes | null {
+function recovers<A>(codec: Codec<A>, lowBytes: Bytes, numbers: readonly number[]): boolean {
   try {
-    const numbers = Array.from(encoded as ArrayLike<number>);
-    const isNumeric = numbers.every((item) => typeof item === "number" || typeof item === "boolean");
-    if (numbers.length === 0 || !isNumeric) return null;
-    const data = new Uint8Array(numbers);
-    const decoded = codec.decode(data.slice());
-    return E.isRight(decoded) && equalBytes(codec.encode(decoded.right), numbers) ? data : null;
+    const decoded = codec.decode(lowBytes.slice());
+    return E.isRight(decoded) && equalBytes(codec.encode(decoded.right), numbers);
   } catch {
-    return null;
+    return false;
   }
 }
 
@@ -103,7 +106,7 @@ function plainJson<A>(name: CodecName): Codec<A> {
 function findNonJson(value: unknown): string | null {
   if (value === null || typeof value === "string" || typeof value === "boolean") return null;
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
-  if (typeof value !== "object") return `a value of type ${typeof value}`;
+  if (typeof value !== "object") return kindOf(value);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) {
       const lost = findNonJson(value[i]);
@@ -113,7 +116,7 @@ function findNonJson(value: unknown): string | null {
   }
   const prototype = Object.getPrototypeOf(value);
   const isPlain = prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
-  if (!isPlain) return `an instance of ${value.constructor?.name}`;
+  if (!isPlain) return kindOf(value);
   for (const key of Object.keys(value)) {
     const item = (value as Record<string, unknown>)[key];
     const lost = item === undefined ? null : findNonJson(item); // JSON omits such a field

@@ -4,7 +4,7 @@ import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../runtime/realm.ts";
 import type { HostMachine } from "./api.ts";
-import { copyBytes, equalsEmptySnapshot, logCodec, notBytes } from "./machine_codecs.ts";
+import { equalsEmptySnapshot, logCodec, notBytes, toBytes } from "./machine_codecs.ts";
 
 export interface Replica<State = unknown> {
   readonly state: State;
@@ -27,7 +27,7 @@ export function replicaOf<State>(
   const needsNoData = encoded ? (state: State) => equalsEmptySnapshot(codec)(state) : equalsEmptySnapshot(codec);
   const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoData);
   let state = copyInitial(encoded, codec);
-  if (typeof encoded === "string" || copyBytes(machine.initial, encoded) === null) {
+  if (typeof encoded === "string" || toBytes(codec, machine.initial, encoded) === null) {
     warn(notBytes("stateCodec", encoded));
   }
   return {
