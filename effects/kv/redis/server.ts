@@ -169,9 +169,10 @@ function listenNow(
   server: Server & { _listen2?(host: string, port: number, family: number): void },
   at: HostAndPort,
 ): void {
-  const trial = Deno.listen(at); // Resolves the name, chooses the port and throws the error.
-  const { hostname, port } = trial.addr;
+  const trial = Deno.listen(at); // Resolves the name and throws the error.
+  const { hostname } = trial.addr;
   trial.close();
+  const { port } = at; // For port 0, the trial's port is not reused, because another program may have taken it by now.
   // `listen` calls this method only after a lookup, even for an IP address.
   if (server._listen2 !== undefined) server._listen2(hostname, port, isIP(hostname));
   else server.listen(port, hostname);

@@ -1,6 +1,6 @@
 // The listener for TLS, and for Node and Bun, run on Deno's `node:net`.
 import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
-import { Acceptor, NodeListener } from "../../../effects/kv/redis/server.ts";
+import { Acceptor, NodeListener, respServer } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
@@ -33,6 +33,22 @@ testsThatNeed("net")(
     const next = listener.accept();
     listener.close();
     await assertRejects(() => next);
+  },
+);
+
+testsThatNeed("net")(
+  "a server on port 0 starts although another program takes each port that becomes free",
+  async () => {
+    const { listen } = Deno;
+    using stack = new DisposableStack();
+    stack.defer(() => void (Deno.listen = listen));
+    Deno.listen =
+      ((options: Deno.TcpListenOptions) => ({ addr: stack.use(listen(options)).addr, close() {} })) as never;
+    const server = right(respServer({ listen: "127.0.0.1:0", node: new FakeNode(), logger: new MemoryLogger() }));
+    const { address } = server; // it is known at once
+    const listening = await server.listening;
+    await server.close();
+    assertEquals(right(listening), address);
   },
 );
 
