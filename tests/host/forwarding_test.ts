@@ -19,6 +19,16 @@ function losing(...types: string[]) {
   return ({ type }: Envelope) => types.includes(type) ? [] : [1];
 }
 
+/** The delays of a link that carries one batch of proposals at a time, each in `copyMs`. */
+function slowLink(cluster: HostCluster, copyMs: number) {
+  let freeAt = 0;
+  return ({ type }: { type: string }) => {
+    if (type !== "ProposeBatch") return [1];
+    freeAt = Math.max(freeAt, cluster.clock.now()) + copyMs;
+    return [freeAt - cluster.clock.now()];
+  };
+}
+
 function sentOf(cluster: HostCluster, type: string) {
   return cluster.sent.filter((message) => message.type === type);
 }
@@ -345,24 +355,17 @@ Deno.test("forward: requests that have waited through an outage are not refused 
 
 Deno.test("forward: copies of large batches do not congest a link that is faster than the load", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
-  let linkFreeAt = 0;
-  cluster.delaysOf = ({ type }) => {
-    if (type !== "ProposeBatch") return [1];
-    linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + 1_500;
-    return [linkFreeAt - cluster.clock.now()];
-  };
+  cluster.delaysOf = slowLink(cluster, 1_500);
   for (let i = 0; i < 4; i++) right(await cluster.until(cluster.host(2).propose("x".repeat(5_000))));
   assertEquals(sentOf(cluster, "ProposeBatch").length, 4 + 2); // the second batch waits behind the copy of the first
 });
 
 Deno.test("forward: a slow link recovers from a lost answer", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
-  let linkFreeAt = 0;
+  const link = slowLink(cluster, 2_600);
   cluster.delaysOf = ({ type }) => {
     if (type === "ProposeBatchResponse" && sentOf(cluster, type).length === 2) return [];
-    if (type !== "ProposeBatch") return [1];
-    linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + 2_600;
-    return [linkFreeAt - cluster.clock.now()];
+    return link({ type });
   };
   const outcomes = [];
   for (let i = 0; i < 8; i++) outcomes.push(await cluster.until(cluster.host(2).propose("x".repeat(5_000))));
@@ -372,12 +375,7 @@ Deno.test("forward: a slow link recovers from a lost answer", async () => {
 landingTest("forward: pauses between large batches do not let their copies congest a slow link", async () => {
   for (const [copyMs, periodMs] of [[3_000, 6_500], [3_500, 8_000], [4_000, 10_000]]) {
     await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
-    let linkFreeAt = 0;
-    cluster.delaysOf = ({ type }) => {
-      if (type !== "ProposeBatch") return [1];
-      linkFreeAt = Math.max(linkFreeAt, cluster.clock.now()) + copyMs;
-      return [linkFreeAt - cluster.clock.now()];
-    };
+    cluster.delaysOf = slowLink(cluster, copyMs);
     const outcomes = [];
     for (let i = 0; i < 8; i++) {
       outcomes.push(cluster.host(2).propose("x".repeat(5_000)));
