@@ -19,6 +19,7 @@ export const RELEASES = {
   "0.10.0": { commit: "5cd4e0f3", clusterVersion: 8 },
   "0.11.0": { commit: "ae84c822", clusterVersion: 8 },
   "0.12.0": { commit: "0a73b7c5", clusterVersion: 8 },
+  "0.13.0": { commit: "dc0ae562", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
 
 /** The commit of the newest release. */
