@@ -1,0 +1,1 @@
+export * from "npm:cbor2@2.4.1";

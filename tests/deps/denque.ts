@@ -1,0 +1,1 @@
+export { default } from "npm:denque@2.1.0";

@@ -1,0 +1,1 @@
+export { default } from "npm:express@5.3.0";

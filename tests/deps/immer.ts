@@ -1,0 +1,1 @@
+export * from "npm:immer@11.2.26";

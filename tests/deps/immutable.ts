@@ -1,0 +1,1 @@
+export * from "npm:immutable@5.2.1";

@@ -1,0 +1,1 @@
+export { default } from "npm:moment@2.31.0";

@@ -1,0 +1,1 @@
+export { default } from "npm:rfdc@1.4.1";
