@@ -25,8 +25,16 @@ export interface SnapshotTransfer {
   readonly bytes: number;
   /** The ticks until another copy may be sent. */
   readonly ticksLeft: number;
-  /** The ticks since the follower has last sent a message. */
+  /** The ticks since the follower has last answered a heartbeat. */
   readonly silentTicks: number;
+  /** The silent ticks that have not counted towards the wait. */
+  readonly skippedTicks: number;
+}
+
+/** The heartbeats that a leader has sent to one follower in a tick, and the responses that it has received in that tick. */
+export interface Heartbeats {
+  readonly sent: number;
+  readonly answered: number;
 }
 
 /** Returns none if the snapshot must be dropped. The wait between copies starts at an election timeout, and doubles. */
@@ -40,18 +48,36 @@ export function afterSnapshot(
   const copies = unacknowledged?.copies ?? 0;
   const oldest = unacknowledged?.indexes.find((one) => log.knows(one)) ?? index;
   const ticksLeft = options.electionTick * Math.min(2 ** copies, MAX_SNAPSHOT_TIMEOUTS);
-  return O.some({ indexes: [oldest, index], copies: copies + 1, bytes: data.length, ticksLeft, silentTicks: 0 });
+  return O.some({
+    indexes: [oldest, index],
+    copies: copies + 1,
+    bytes: data.length,
+    ticksLeft,
+    silentTicks: 0,
+    skippedTicks: 0,
+  });
 }
 
 /**
  * Heartbeats queue up behind a large snapshot, and loading it blocks the follower. Silence is therefore no sign that it
  * is lost, so the last election timeout of the wait counts only while the follower answers heartbeats.
+ *
+ * Heartbeats that have queued up are answered in a burst. If the follower answers for two ticks without one, they were lost,
+ * and the snapshot probably too. The silent ticks then count after all.
  */
-export function afterTick({ options }: Node, transfer: SnapshotTransfer, hasAnswered: boolean): SnapshotTransfer {
-  const { bytes, ticksLeft } = transfer;
-  const silentTicks = hasAnswered ? 0 : transfer.silentTicks + 1;
-  const counts = silentTicks < options.heartbeatTick || bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick;
-  return { ...transfer, silentTicks, ticksLeft: counts ? ticksLeft - 1 : ticksLeft };
+export function afterTick(
+  { options }: Node,
+  before: SnapshotTransfer,
+  { answered, sent }: Heartbeats,
+): SnapshotTransfer {
+  const { bytes, skippedTicks, ticksLeft } = before;
+  const silentTicks = answered > 0 ? 0 : before.silentTicks + 1;
+  const counted: SnapshotTransfer = { ...before, silentTicks, ticksLeft: ticksLeft - 1 };
+  if (bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick) return counted;
+  if (silentTicks >= options.heartbeatTick) return { ...before, silentTicks, skippedTicks: skippedTicks + 1 };
+  if (answered > sent + 1) return { ...counted, skippedTicks: 0 };
+  const hasJustReturned = before.silentTicks >= options.heartbeatTick;
+  return hasJustReturned ? counted : { ...counted, ticksLeft: counted.ticksLeft - skippedTicks, skippedTicks: 0 };
 }
 
 /**

@@ -11,7 +11,7 @@ const MIB = 2 ** 20;
 /** About what a stored entry takes besides its data. */
 const BYTES_PER_ENTRY = 64;
 /** A log is short while it has neither this many entries nor this weight. */
-export const SHORT_LOG: { readonly entries: number; readonly weight: number } = { entries: 10_000, weight: 32 * MIB };
+const SHORT_LOG: { readonly entries: number; readonly weight: number } = { entries: 10_000, weight: 32 * MIB };
 /** The weight that a leader keeps for followers that are catching up, besides twice the size of its snapshot. */
 const MIN_RETAINED_WEIGHT = 64 * MIB;
 
@@ -21,6 +21,8 @@ export interface Growth {
   readonly weight: number;
   /** The size of that snapshot. */
   readonly snapshotBytes: number;
+  /** The weight below which no early snapshot is attempted, because the last attempt was not worth keeping. */
+  readonly postponedUntil: number;
 }
 
 export function weightOf(entry: Entry): number {
@@ -29,11 +31,23 @@ export function weightOf(entry: Entry): number {
 
 /**
  * Whether to take a snapshot. A number of entries that the user has given decides alone. Otherwise the bytes that
- * snapshots write stay proportional to those of the commands, however large the state grows.
+ * snapshots write stay proportional to those of the commands, however large the state grows. A snapshot is `Early` if only
+ * the log's weight asks for it. The host can do without that one.
  */
-export function isSnapshotDue({ entries, snapshotBytes, weight }: Growth, every: Option<number>): boolean {
-  if (O.isSome(every)) return entries >= every.value;
-  return weight >= snapshotBytes && (entries >= SHORT_LOG.entries || weight >= SHORT_LOG.weight);
+export function snapshotNeed(growth: Growth, every: Option<number>): "None" | "Early" | "Due" {
+  const { entries, postponedUntil, snapshotBytes, weight } = growth;
+  if (O.isSome(every)) return entries >= every.value ? "Due" : "None";
+  if (weight < snapshotBytes) return "None";
+  if (entries >= SHORT_LOG.entries) return "Due";
+  return weight >= Math.max(SHORT_LOG.weight, postponedUntil) ? "Early" : "None";
+}
+
+/**
+ * Returns none if an early snapshot of `bytes` is worth keeping, or else the weight at which to try again. One that does not
+ * halve the log saves little, and replaces many small messages by one that the network may refuse.
+ */
+export function postponement({ weight }: Growth, bytes: number): Option<number> {
+  return bytes <= weight / 2 ? O.none : O.some(2 * weight);
 }
 
 /** The applied entries in memory up to an index, and their weight. */

@@ -36,6 +36,7 @@ export type {
   HostOptions,
   HostRequestOptions,
   RunningHost,
+  StartHostOptions,
 } from "./shell/api.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
 export { checkStorage } from "./storage/check_storage.ts";

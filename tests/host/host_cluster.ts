@@ -1,25 +1,24 @@
 // Hosts of `startHost` in one process, on a simulated clock.
 import { assert, assertEquals } from "@std/assert";
-import type {
-  ForwardOptions,
-  HostMachine,
-  HostOptions,
-  HostStorage,
-  HostWrite,
-  RunningHost,
-} from "../../effects/host/mod.ts";
+import type { HostMachine, HostStorage, HostWrite, RunningHost, StartHostOptions } from "../../effects/host/mod.ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../effects/runtime/random/random.ts";
 import { right } from "../support/either.ts";
 
 export type TextHost = RunningHost<string, string, number>;
-export type TextOptions = Partial<HostOptions<string, string, number>> & ForwardOptions;
+export type TextOptions = Partial<StartHostOptions<string, string, number>>;
 
 /** Appends each command to a text, and replies with the new length. */
 export const TEXT_MACHINE: HostMachine<string, string, number> = {
   initial: "",
   apply: (text, command) => [text + command, text.length + command.length],
+};
+
+/** Counts the commands, however large they are. */
+export const COUNTER: HostMachine<string, string, number> = {
+  initial: "",
+  apply: (count) => [`${Number(count) + 1}`, 0],
 };
 
 export const DISK_ERROR = new Error("the disk is full");

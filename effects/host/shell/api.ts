@@ -12,7 +12,22 @@ import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import type { HostStorage } from "../storage/storage.ts";
 
-/** The options of `startHost`. An unknown option is refused. */
+/**
+ * All options of `startHost`. An unknown option is refused. Later releases may add optional fields to this interface, so do
+ * not build a value of the type `Required<StartHostOptions>`.
+ */
+export interface StartHostOptions<State = undefined, Command = never, Reply = never>
+  extends HostOptions<State, Command, Reply>, ForwardOptions {
+  /**
+   * Called with the machine's state after commands or a snapshot have been applied. Commands that are applied together cause
+   * one call. Do not modify the state. If it throws or rejects, the host stops.
+   */
+  onStateChange?(state: State): unknown;
+  /** Called with each warning. If it throws or rejects, the host stops. Default: `console.warn`. */
+  readonly onWarning?: (message: string) => unknown;
+}
+
+/** The basic options of `startHost`. This interface gains no fields; `StartHostOptions` has all options. */
 export interface HostOptions<State = undefined, Command = never, Reply = never> {
   /** The node's id, a positive integer. A node that has lost its storage needs a new one. */
   readonly id: NodeId;
@@ -46,7 +61,7 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
   readonly step?: (node: Node, message: Message) => Step;
 }
 
-/** A further option of `startHost`. */
+/** The option `forward` of `startHost`. */
 export interface ForwardOptions {
   /**
    * Whether `propose` and `read` work at every member. They then wait for a leader, which needs this option too, and

@@ -6,6 +6,7 @@ import {
   afterProbe,
   afterSnapshot,
   afterTick,
+  type Heartbeats,
   isLargeProbe,
   neededBy,
   type Probing,
@@ -14,6 +15,9 @@ import {
 } from "../../../core/host/catch_up.ts";
 import type { InstallSnapshot, PeerMessage, SnapshotStatus } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { Warn } from "./settings.ts";
+
+const NO_HEARTBEATS: Heartbeats = { sent: 0, answered: 0 };
 
 /** With the doubling wait, this many copies take 15 election timeouts. */
 const LOST_COPIES_BEFORE_WARNING = 4;
@@ -21,16 +25,22 @@ const LOST_COPIES_BEFORE_WARNING = 4;
 export class CatchUp {
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
   readonly #probes = new Map<NodeId, Probing>();
-  /** The peers with a transfer that have sent a message since the last tick. */
-  readonly #answering = new Set<NodeId>();
+  /** The heartbeats of each peer with a transfer, since the last tick. */
+  readonly #heartbeats = new Map<NodeId, Heartbeats>();
   /** The tick at which the reducer has sent each peer a snapshot whose outcome it has not been given. */
   readonly #unreported = new Map<NodeId, number>();
+  readonly #warn: Warn;
   #ticks = 0;
 
+  constructor(warn: Warn) {
+    this.#warn = warn;
+  }
+
   /** Notes an outgoing message. Returns false if it must be dropped, which to Raft is a loss. */
-  admit(node: Node, message: PeerMessage): boolean {
+  shouldSend(node: Node, message: PeerMessage): boolean {
     const { to } = message;
-    if (message.type === "InstallSnapshot") return this.#admitSnapshot(node, message);
+    if (message.type === "Heartbeat") this.#countHeartbeat(to, "sent");
+    if (message.type === "InstallSnapshot") return this.#shouldSendSnapshot(node, message);
     if (message.type !== "Append" || !isLargeProbe(node, message)) return true;
     const probing = afterProbe(node, O.fromNullable(this.#probes.get(to)), message, this.#ticks);
     if (O.isSome(probing)) this.#probes.set(to, probing.value);
@@ -42,15 +52,16 @@ export class CatchUp {
     return [...this.#transfers].flatMap(([peer, transfer]) => neededBy(node, peer, transfer));
   }
 
-  heardFrom(peer: NodeId): void {
-    if (this.#transfers.has(peer)) this.#answering.add(peer);
+  received(message: PeerMessage): void {
+    if (message.type === "HeartbeatResponse") this.#countHeartbeat(message.from, "answered");
   }
 
   tick(node: Node): void {
     this.#ticks++;
     for (const [peer, transfer] of this.#transfers) {
-      this.#transfers.set(peer, afterTick(node, transfer, this.#answering.delete(peer)));
+      this.#transfers.set(peer, afterTick(node, transfer, this.#heartbeats.get(peer) ?? NO_HEARTBEATS));
     }
+    this.#heartbeats.clear();
   }
 
   /** Passes each new outcome to `report`. One that is still unknown after an election timeout is a failure. */
@@ -66,20 +77,24 @@ export class CatchUp {
     }
   }
 
-  #admitSnapshot(node: Node, { snapshot, to }: InstallSnapshot): boolean {
+  #countHeartbeat(peer: NodeId, field: keyof Heartbeats): void {
+    if (!this.#transfers.has(peer)) return;
+    const before = this.#heartbeats.get(peer) ?? NO_HEARTBEATS;
+    this.#heartbeats.set(peer, { ...before, [field]: before[field] + 1 });
+  }
+
+  #shouldSendSnapshot(node: Node, { snapshot, to }: InstallSnapshot): boolean {
     this.#unreported.set(to, this.#ticks);
     const before = this.#transfers.get(to);
     const transfer = afterSnapshot(node, O.fromNullable(before), snapshot);
     if (O.isNone(transfer)) return false;
-    if (before?.copies === LOST_COPIES_BEFORE_WARNING) warn(node.id, to, before);
+    if (before?.copies === LOST_COPIES_BEFORE_WARNING) {
+      this.#warn(
+        `has sent node ${to} a snapshot ${before.copies} times without an acknowledgement. It has ${before.bytes} ` +
+          "bytes, and more as JSON. Check that your network carries a message of that size, and that the node can store it.",
+      );
+    }
     this.#transfers.set(to, transfer.value);
     return true;
   }
-}
-
-function warn(id: NodeId, peer: NodeId, { bytes, copies }: SnapshotTransfer): void {
-  console.warn(
-    `raftfold: node ${id} has sent node ${peer} a snapshot ${copies} times without an acknowledgement. It has ${bytes} ` +
-      "bytes, and more as JSON. Check that your network carries a message of that size, and that the node can store it.",
-  );
 }

@@ -11,20 +11,18 @@ export interface Limits {
 /** Requests with the same limits that were made together. They share one timer, which costs more than a request. */
 export class Deadline<Request> {
   readonly limits: Limits;
-  readonly #clock: Pick<Clock, "after">;
   readonly #end: (request: Request, why: "Timeout" | "Aborted") => void;
   readonly #requests = new Set<Request>();
   readonly #releaseSignal?: () => void;
   readonly #cancelTimer?: Cancel;
   readonly #startedAt: number = Date.now();
-  #isOpen = true;
+  #isOpen = false;
 
   constructor(
     clock: Pick<Clock, "after">,
     limits: Limits,
     end: (request: Request, why: "Timeout" | "Aborted") => void,
   ) {
-    this.#clock = clock;
     this.limits = limits;
     this.#end = end;
     const { timeoutMs } = limits;
@@ -35,16 +33,14 @@ export class Deadline<Request> {
       follower.signal.addEventListener("abort", () => this.#endAll("Aborted"));
       this.#releaseSignal = follow(follower, [limits.signal]);
     }
-    queueMicrotask(() => this.#isOpen = false);
+    // A user's clock need not tell the time, so it gets a timer for each request.
+    if (clock === systemClock) this.#openBriefly();
   }
 
-  /**
-   * A request is entitled to its whole timeout, so it joins only within the same millisecond. A caller may work between
-   * two calls, or advance fake timers. A user's clock need not tell the time, so it gets a timer for each request.
-   */
+  /** A request is entitled to its whole timeout, and a caller may work between two calls. So it joins only within 1 ms. */
   accepts({ signal, timeoutMs }: Limits): boolean {
     const hasSameLimits = timeoutMs === this.limits.timeoutMs && signal === this.limits.signal;
-    return this.#isOpen && hasSameLimits && this.#clock === systemClock && Date.now() === this.#startedAt;
+    return this.#isOpen && hasSameLimits && Date.now() === this.#startedAt;
   }
 
   add(request: Request): void {
@@ -58,6 +54,17 @@ export class Deadline<Request> {
     this.#isOpen = false;
     this.#cancelTimer?.();
     this.#releaseSignal?.();
+  }
+
+  /** A test may advance mocked timers between two calls without changing the date. Only a timer can notice that. */
+  #openBriefly(): void {
+    const close = (): void => {
+      this.#isOpen = false;
+      cancel();
+    };
+    const cancel = systemClock.after(1, close);
+    this.#isOpen = true;
+    queueMicrotask(close);
   }
 
   #endAll(why: "Timeout" | "Aborted"): void {

@@ -13,7 +13,7 @@ import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "./replica.ts";
-import type { Settings } from "./settings.ts";
+import type { Settings, Warn } from "./settings.ts";
 import { snapshotIndex, Snapshots } from "./snapshots.ts";
 import { WriteQueue } from "./write_queue.ts";
 
@@ -31,6 +31,8 @@ export class Driver {
   /** The last entry in the replica, and the members as of that entry. */
   applied: Machine;
   isSnapshotWanted = false;
+  /** Whether a command or a snapshot has been applied since the program was last notified. */
+  hasNewState: boolean;
   readonly replica: Replica;
   readonly writes: WriteQueue;
   /** The reducer's last answer to each ticket in this turn. */
@@ -42,18 +44,20 @@ export class Driver {
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
   readonly #snapshots: Snapshots;
-  readonly #catchUp = new CatchUp();
+  readonly #catchUp: CatchUp;
 
-  constructor(node: Node, replica: Replica, settings: Settings, network: Network) {
+  constructor(node: Node, replica: Replica, settings: Settings, network: Network, warn: Warn) {
     this.node = node;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
-    this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery));
+    this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
+    this.#catchUp = new CatchUp(warn);
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
     if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data);
+    this.hasNewState = O.isSome(node.snapshot);
   }
 
   get leader(): O.Option<HostLeader> {
@@ -63,7 +67,7 @@ export class Driver {
 
   /** Like `give`, for a peer's message. */
   receive(message: PeerMessage): Outbox {
-    this.#catchUp.heardFrom(message.from);
+    this.#catchUp.received(message);
     return this.give(message);
   }
 
@@ -110,7 +114,7 @@ export class Driver {
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
-    const data = isWanted ? this.replica.save() : this.#saveIfDue();
+    const data = isWanted ? this.replica.save() : this.#snapshots.saveIfDue(this.node, this.replica);
     if (data !== null) this.#takeSnapshot(data);
     this.isSnapshotWanted = false;
   }
@@ -138,6 +142,7 @@ export class Driver {
       case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
         this.replica.restore(effect.snapshot.data);
         this.applied = machineOf(effect.snapshot);
+        this.hasNewState = true;
         this.#snapshots.restored();
         this.#reports.push({ type: "SnapshotAvailable", ...effect.snapshot });
         break;
@@ -165,7 +170,7 @@ export class Driver {
 
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
-    else if (this.#catchUp.admit(this.node, message)) this.#network.send(message);
+    else if (this.#catchUp.shouldSend(this.node, message)) this.#network.send(message);
   }
 
   #apply(entry: Entry): void {
@@ -174,17 +179,8 @@ export class Driver {
     const isCommand = change === null && entry.data.length > 0;
     this.results.set(entry.index, { entry, reply: isCommand ? this.replica.apply(entry) : undefined });
     this.applied = applied;
+    this.hasNewState ||= isCommand;
     this.#snapshots.applied(entry);
-  }
-
-  #saveIfDue(): Bytes | null {
-    try {
-      return this.#snapshots.isDue(this.node) ? this.replica.save() : null;
-    } catch (error) {
-      if (!this.#snapshots.postpone(this.node)) throw error;
-      console.warn(`raftfold: node ${this.node.id} will stop at its next snapshot. ${error}`);
-      return null;
-    }
   }
 
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */

@@ -13,7 +13,7 @@ import { formatValue } from "../../runtime/options/format_value.ts";
 import { peerMessageIn } from "../codecs.ts";
 import { BATCH_MESSAGE, isBatch, OFFER } from "./forwarding/codec.ts";
 import { pooledEncoder } from "./pooled_text.ts";
-import type { Settings } from "./settings.ts";
+import type { Settings, Warn } from "./settings.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 
@@ -33,10 +33,12 @@ export class Network {
   lastRefused?: PeerMessage;
   readonly #settings: Settings;
   readonly #codec: t.Type<PeerMessage, unknown>;
+  readonly #warn: Warn;
   #isClosed = false;
   #hasWarned = false;
 
-  constructor(settings: Settings) {
+  constructor(settings: Settings, warn: Warn) {
+    this.#warn = warn;
     this.#settings = settings;
     const codecs = messageCodecs({ ...TEXT_DIALECT, payload: bytesWith(pooledEncoder()) });
     this.#codec = peerMessageIn(codecs, settings.id);
@@ -59,19 +61,19 @@ export class Network {
       if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
       const decoded: t.Validation<PeerMessage | BatchMessage> =
         (isObject(json) && isBatch(json) ? BATCH_MESSAGE : this.#codec).decode(json);
-      if (E.isLeft(decoded)) return this.#warn(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
+      if (E.isLeft(decoded)) return this.#drop(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
       const message = decoded.right;
-      if (message.from === id) return this.#warn("Its sender has this node's id.");
+      if (message.from === id) return this.#drop("Its sender has this node's id.");
       return isBatch(message) ? { type: "Batch", message } : { type: "Message", message, isOffer: OFFER.is(json) };
     } catch {
-      return this.#warn(PASS_JSON); // reading it has thrown
+      return this.#drop(PASS_JSON); // reading it has thrown
     }
   }
 
   /** The reducer refuses a message that no correct sender produces, and stays unchanged (rule 9). */
-  refuse(message: PeerMessage, reason: RefusedReason): void {
+  reportRefusal(message: PeerMessage, reason: RefusedReason): void {
     this.lastRefused = message;
-    this.#warn(`Node ${message.from} caused ${JSON.stringify(reason)}.`);
+    this.#drop(`Node ${message.from} caused ${JSON.stringify(reason)}.`);
   }
 
   close(): void {
@@ -87,8 +89,8 @@ export class Network {
   }
 
   /** Only the first invalid message is reported, so that a sender cannot flood the output. */
-  #warn(advice: string): null {
-    if (!this.#hasWarned) console.warn(`raftfold: node ${this.#settings.id} dropped an invalid message. ${advice}`);
+  #drop(advice: string): null {
+    if (!this.#hasWarned) this.#warn(`dropped an invalid message. ${advice}`);
     this.#hasWarned = true;
     return null;
   }

@@ -7,16 +7,32 @@ import { systemClock } from "../../runtime/clock/clock.ts";
 import { hasMethod, isFunction } from "../../runtime/options/guards.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
-import type { ForwardOptions, HostOptions } from "./api.ts";
+import type { StartHostOptions } from "./api.ts";
 
-type GivenOptions = Omit<HostOptions, "machine"> & ForwardOptions;
+type GivenOptions = Omit<StartHostOptions<unknown>, "machine">;
+
+/** Passes a warning to `onWarning`, and never throws. The text continues a sentence that begins with the node's name. */
+export type Warn = (text: string) => void;
 
 export interface Settings extends Required<Omit<GivenOptions, "snapshotEvery">> {
   readonly snapshotEvery?: number;
   readonly raft: Options;
 }
 
-const DEFAULTS = { forward: false, tickMs: 100, raft: {}, clock: systemClock, random: systemRandom, step };
+const DEFAULTS = {
+  forward: false,
+  tickMs: 100,
+  raft: {},
+  clock: systemClock,
+  random: systemRandom,
+  step,
+  onLeaderChange(): void {},
+  onStateChange(): void {},
+  onWarning: (message: string): void => console.warn(message),
+};
+
+/** Releases without these options have refused them as own fields, but a program's class may have methods of these names. */
+const NOT_INHERITED: readonly string[] = ["onStateChange", "onWarning"];
 
 const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>> = {
   id: ["a positive integer", isPositiveInteger],
@@ -26,6 +42,8 @@ const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [st
   machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
   forward: ["true or false", (forward) => typeof forward === "boolean"],
   onLeaderChange: ["a function", isFunction],
+  onStateChange: ["a function", isFunction],
+  onWarning: ["a function", isFunction],
   tickMs: ["a positive number", (ms) => Number.isFinite(ms) && Number(ms) > 0],
   snapshotEvery: [
     "a positive integer or Infinity",
@@ -57,7 +75,9 @@ const DEFAULT_RAFT: Partial<Options> = {
 
 /** Throws a `TypeError` for the first invalid option. */
 export function settingsOf(given: GivenOptions): Settings {
-  const settings = { ...DEFAULTS, onLeaderChange() {}, ...definedOptions(given, Object.keys(REQUIREMENTS)) };
+  const defined = definedOptions(given, Object.keys(REQUIREMENTS));
+  for (const name of NOT_INHERITED) if (!Object.hasOwn(given, name)) Reflect.deleteProperty(defined, name);
+  const settings = { ...DEFAULTS, ...defined };
   for (const [name, [requirement, isValid]] of Object.entries(REQUIREMENTS)) {
     const value = Reflect.get(settings, name);
     if (!isValid(value)) refuse(name, requirement, value);

@@ -1,19 +1,23 @@
 // The weight of a host's log, from which core/host/snapshots.ts decides when to take a snapshot and what to compact.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry } from "../../../core/entry.ts";
-import { compaction, isSnapshotDue, SHORT_LOG, weightOf } from "../../../core/host/snapshots.ts";
+import type { Bytes, Entry } from "../../../core/entry.ts";
+import { compaction, type Growth, postponement, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { Replica } from "./replica.ts";
+import type { Warn } from "./settings.ts";
 
 export class Snapshots {
   readonly #every: O.Option<number>;
-  #isPostponed = false;
+  readonly #warn: Warn;
+  #postponedUntil = 0;
   /** The weight of the entries in memory up to the last snapshot. */
   #oldWeight = 0;
   /** The weight of the applied entries after it. */
   #newWeight = 0;
 
-  constructor(every: O.Option<number>) {
+  constructor(every: O.Option<number>, warn: Warn) {
+    this.#warn = warn;
     this.#every = every;
   }
 
@@ -24,23 +28,20 @@ export class Snapshots {
   /** A received snapshot has replaced the whole log. */
   restored(): void {
     this.#oldWeight = this.#newWeight = 0;
-    this.#isPostponed = false;
+    this.#postponedUntil = 0;
   }
 
-  isDue(node: Node): boolean {
-    const snapshotBytes = O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0;
-    const entries = node.applied - snapshotIndex(node);
-    const every = this.#isPostponed ? O.some(SHORT_LOG.entries) : this.#every;
-    return isSnapshotDue({ entries, weight: this.#newWeight, snapshotBytes }, every);
-  }
-
-  /**
-   * Call if the machine cannot be saved. If only the log's weight has asked for the snapshot, the host can do without it,
-   * and counts entries until the next one. A program that never reaches that count must keep running. Returns whether it can.
-   */
-  postpone(node: Node): boolean {
-    this.#isPostponed = O.isNone(this.#every);
-    return !this.isDue(node);
+  /** Returns the data of a snapshot, if one should be taken now. */
+  saveIfDue(node: Node, replica: Replica): Bytes | null {
+    const growth: Growth = {
+      entries: node.applied - snapshotIndex(node),
+      weight: this.#newWeight,
+      snapshotBytes: O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0,
+      postponedUntil: this.#postponedUntil,
+    };
+    const need = snapshotNeed(growth, this.#every);
+    if (need === "None") return null;
+    return need === "Due" ? replica.save() : this.#saveEarly(growth, replica);
   }
 
   /** Returns the compaction that follows a new snapshot of `bytes`. `node` does not know that snapshot yet. */
@@ -49,8 +50,22 @@ export class Snapshots {
     const { index, weight } = compaction(node.log, old, needed, bytes);
     this.#oldWeight = weight + this.#newWeight;
     this.#newWeight = 0;
-    this.#isPostponed = false;
+    this.#postponedUntil = 0;
     return { type: "Compact", index };
+  }
+
+  #saveEarly(growth: Growth, replica: Replica): Bytes | null {
+    try {
+      const data = replica.save();
+      const until = postponement(growth, data.length);
+      if (O.isNone(until)) return data;
+      this.#postponedUntil = until.value;
+    } catch (error) {
+      // A program whose state cannot be saved must keep running until a snapshot is due.
+      this.#postponedUntil = Infinity;
+      this.#warn(`will stop at its next snapshot. ${error}`);
+    }
+    return null;
   }
 }
 

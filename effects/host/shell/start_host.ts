@@ -14,7 +14,7 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
-import type { ForwardOptions, HostLeader, HostMachine, HostOptions, RunningHost } from "./api.ts";
+import type { HostLeader, HostMachine, RunningHost, StartHostOptions } from "./api.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "./replica.ts";
 import { type Settings, settingsOf } from "./settings.ts";
@@ -50,8 +50,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * @throws If an option is invalid, or if the node cannot be recovered from the storage.
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
-  // With the first alternative, a type that is derived from this parameter does not need `forward`.
-  options: HostOptions<State, Command, Reply> | HostOptions<State, Command, Reply> & ForwardOptions,
+  options: StartHostOptions<State, Command, Reply>,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {
@@ -62,11 +61,13 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     STORAGES_IN_USE.add(storage);
     // Commands and replies pass through the log, where they have no type.
     const machine = options.machine as HostMachine<unknown, unknown, unknown> | undefined;
-    const warn = (problem: string): void =>
-      console.warn(`raftfold: node ${settings.id} will probably stop at its first snapshot. ${problem}`);
+    // An error of `onWarning` stops the host, so the warnings of the start wait until there is one.
+    const warnings: string[] = [];
+    const warn = (problem: string): void => void warnings.push(`will probably stop at its first snapshot. ${problem}`);
     const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warn);
     const started = recoverNode(settings, await storage.read());
     const turns = new Turns(settings, replica, started, () => STORAGES_IN_USE.delete(storage));
+    for (const warning of warnings) turns.warn(warning);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;
   } catch (error) {
     await Promise.resolve().then(() => storage.close?.()).catch(() => {}); // the first error is the one to report

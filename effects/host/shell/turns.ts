@@ -17,7 +17,7 @@ import { ForwardingSender } from "./forwarding/sender.ts";
 import { Network, type Received } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import { Requests } from "./requests.ts";
-import type { Settings } from "./settings.ts";
+import type { Settings, Warn } from "./settings.ts";
 
 type Input =
   /** `tickMs` have passed. */
@@ -53,8 +53,8 @@ export class Turns {
   /** Starts from the result of the reducer's `start`. Calls `onClosed` once the storage is closed. */
   constructor(settings: Settings, replica: Replica, [node, outbox]: Step, onClosed: () => void) {
     this.#settings = settings;
-    this.#network = new Network(settings);
-    this.driver = new Driver(node, replica, settings, this.#network);
+    this.#network = new Network(settings, this.warn);
+    this.driver = new Driver(node, replica, settings, this.#network, this.warn);
     this.requests = new Requests(settings, {
       leader: () => this.leader,
       sendFailure: () => this.#network.sendFailure,
@@ -123,6 +123,7 @@ export class Turns {
     driver.endTurn();
     // The write starts last, so that it includes everything that this turn has produced.
     driver.writes.flush(this.#written, this.#fail);
+    this.#reportState();
   }
 
   #handle(input: Input): void {
@@ -146,7 +147,7 @@ export class Turns {
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
     const [first] = this.driver.receive(message);
-    if (first?.type === "Refused") this.#network.refuse(message, first.reason);
+    if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
     if (isOffer && message.term === this.driver.node.term) this.forwarding?.sender.offered();
   }
 
@@ -173,12 +174,29 @@ export class Turns {
   #reportLeader(leader: O.Option<HostLeader>): void {
     if (SAME_LEADER.equals(this.leader, leader)) return;
     this.leader = leader;
-    Promise.resolve(this.#settings.onLeaderChange(leader)).catch((error) => {
+    this.#watchCallback(this.#settings.onLeaderChange(leader));
+  }
+
+  #reportState(): void {
+    if (!this.driver.hasNewState || !this.#isRunning) return;
+    this.driver.hasNewState = false;
+    this.#watchCallback(this.#settings.onStateChange(this.driver.replica.state));
+  }
+
+  /** Stops the host if `result`, which a callback of the program has returned, is a promise that rejects. */
+  #watchCallback(result: unknown): void {
+    if (result === undefined) return;
+    Promise.resolve(result).catch((error) => {
       // After a normal close, `stopped` may already have resolved, so only the runtime can still report the error.
       if (!this.#isRunning && this.#errors.length === 0) throw error;
       this.#fail(error);
     });
   }
+
+  readonly warn: Warn = (text) => {
+    const { id, onWarning } = this.#settings;
+    this.#watchCallback(new Promise((resolve) => resolve(onWarning(`raftfold: node ${id} ${text}`))));
+  };
 
   readonly #written = (messages: Persist["then"]): void => this.#accept({ type: "Written", messages });
 

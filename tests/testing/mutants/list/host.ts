@@ -129,6 +129,6 @@ export const HOST: readonly Mutant[] = [
     file: "core/host/catch_up.ts",
     find: "if (isCopy && tick < before.value.repeatAt) return O.none;",
     replace: "",
-    ...caughtBy("startHost: a large probe", "growth_test.ts"),
+    ...caughtBy("startHost: a large probe", "catch_up_test.ts"),
   },
 ];
