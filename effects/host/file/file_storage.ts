@@ -2,26 +2,23 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { isObject } from "../../json/struct.ts";
-import { type Disk, DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
+import { DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
+import { warnOfStorage } from "../storage/warnings.ts";
 import { refuse } from "../validate.ts";
-import { encodeLine, LINE_BREAK, readLines } from "./lines.ts";
+import { readContents } from "./contents.ts";
+import { encodeLine, LINE_BREAK } from "./lines.ts";
+import type { Location } from "./location.ts";
+import { PathGuard } from "./path_guard.ts";
 
 /** Copying to the page cache blocks the event loop, so a long line is written in parts, with an fsync after each. */
 const MAX_PART_BYTES = 8 * 2 ** 20;
 
-export interface Location {
-  /** The file's directory. */
-  readonly disk: Pick<Disk, "open" | "rename" | "remove" | "lock"> & { syncFolder(folder: ""): void | Promise<void> };
-  readonly name: string;
-  /** The file as the user has named it, for errors. */
-  readonly path: string;
-}
-
 /** Locks the file, and creates it if `isNew` is true. */
 export async function openStorage(location: Location, isNew: boolean): Promise<Required<HostStorage>> {
   checkExistence(location, isNew); // so that a mistyped path gets no lock file
-  const file = new StorageFile(location, lock(location));
+  const read = (): Promise<readonly unknown[]> => file.read();
+  const file = new StorageFile(location, lock(location), (message) => warnOfStorage(read, message));
   try {
     checkExistence(location, isNew); // another process may have created the file before this one had the lock
     if (isNew) await file.create();
@@ -30,7 +27,7 @@ export async function openStorage(location: Location, isNew: boolean): Promise<R
     throw error;
   }
   // These are own properties, so that a wrapper can spread the storage and replace one of them.
-  return { read: () => file.read(), write: (write) => file.write(write), close: () => file.close() };
+  return { read, write: (write) => file.write(write), close: () => file.close() };
 }
 
 function checkExistence({ disk, name, path }: Location, isNew: boolean): void {
@@ -70,15 +67,20 @@ const REFUSALS = {
 class StorageFile {
   readonly #location: Location;
   readonly #unlock: () => void;
+  readonly #warn: (message: string) => void;
+  readonly #guard: PathGuard;
   #state: "idle" | keyof typeof REFUSALS = "idle";
-  /** The storage's file, or its replacement while that is being written. */
   #file: DiskFile | null = null;
+  /** `PATH.new`, while a snapshot is being written. */
+  #replacement: DiskFile | null = null;
   /** The offset of the next line. It is unknown until the file has been read. */
   #end: number | null = null;
 
-  constructor(location: Location, unlock: () => void) {
+  constructor(location: Location, unlock: () => void, warn: (message: string) => void) {
     this.#location = location;
     this.#unlock = unlock;
+    this.#warn = warn;
+    this.#guard = new PathGuard(location);
   }
 
   create(): Promise<void> {
@@ -101,7 +103,7 @@ class StorageFile {
     if (this.#state === "closed") return;
     this.#state = "closed";
     try {
-      this.#closeFile();
+      this.#closeFiles();
     } finally {
       this.#unlock();
     }
@@ -122,8 +124,9 @@ class StorageFile {
 
   async #recover(): Promise<{ readonly writes: readonly unknown[]; readonly end: number }> {
     const file = this.#openFile();
-    const { end, hasDamagedLineBreak, writes } = readLines(file, this.#location.path);
-    if (hasDamagedLineBreak) file.write(LINE_BREAK, end - 1);
+    const { end, missingBreaks, warning, writes } = readContents(file, this.#location.path);
+    if (warning !== null) this.#warn(warning);
+    for (const at of missingBreaks) file.write(LINE_BREAK, at);
     if (file.size() > end) file.truncate(end);
     // A killed process may have left its last write or rename in the page cache, and the node is about to rely on it.
     await file.sync();
@@ -135,6 +138,7 @@ class StorageFile {
   async #append(line: Bytes): Promise<void> {
     const end = this.#end ?? (await this.#recover()).end;
     const file = this.#openFile();
+    this.#guard.checkSize(file, end);
     try {
       await writeDurably(file, line, end);
     } catch (error) {
@@ -143,25 +147,56 @@ class StorageFile {
       throw error;
     }
     this.#end = end + line.length;
+    await this.#checkPath();
   }
 
   /** A crash leaves either the old content or the new one. */
   async #replace(content: Bytes): Promise<void> {
-    const { name } = this.#location;
-    const temporary = `${name}.new`;
-    this.#closeFile(); // Windows cannot replace an open file
-    const file = this.#file = this.#disk.open(temporary, { create: true });
+    const temporary = `${this.#location.name}.new`;
+    await this.#checkPath();
     try {
-      file.truncate(0);
-      await writeDurably(file, content, 0);
-      this.#closeFile();
-      this.#disk.rename(temporary, name);
+      await this.#writeReplacement(temporary, content);
+      await this.#checkPath(); // the rename must not destroy a file that another program has put there meanwhile
+      this.#renameReplacement(temporary);
     } catch (error) {
       O.tryCatch(() => this.#disk.remove(temporary)); // it may have filled the disk
       throw error;
     }
-    await this.#disk.syncFolder("");
+    this.#openFile();
     this.#end = content.length;
+    await this.#disk.syncFolder("");
+    await this.#checkPath();
+  }
+
+  async #writeReplacement(temporary: string, content: Bytes): Promise<void> {
+    const { copyAccess, path } = this.#location;
+    try {
+      const file = this.#replacement = this.#disk.open(temporary, { create: true });
+      file.truncate(0);
+      const problem = copyAccess(temporary);
+      if (problem !== null) this.#warn(`A snapshot cannot keep the mode of ${path}: ${problem}.`);
+      await writeDurably(file, content, 0);
+    } catch (error) {
+      const remedy = `Writing ${path} anew needs ${content.length} bytes of free space beside the old file. ` +
+        "Provide at least that much, and start the node again.";
+      throw withRemedy(error, "Full", remedy);
+    }
+  }
+
+  #renameReplacement(temporary: string): void {
+    const { name, path } = this.#location;
+    this.#closeFiles(); // Windows cannot replace an open file
+    try {
+      this.#disk.rename(temporary, name);
+    } catch (error) {
+      const remedy = `A snapshot must replace ${path}. If that file is mounted by itself, mount its directory instead.`;
+      throw withRemedy(error, "Failed", remedy);
+    }
+  }
+
+  /** There is nothing to compare until the file has been read or written. */
+  async #checkPath(): Promise<void> {
+    if (this.#end !== null) await this.#guard.checkPath(this.#openFile(), this.#end);
   }
 
   /** A call that outlasts `close` must not touch the files, because another process may have locked them since. */
@@ -175,13 +210,21 @@ class StorageFile {
   }
 
   #openFile(): DiskFile {
-    return this.#file ??= this.#disk.open(this.#location.name);
+    if (this.#file === null) {
+      this.#file = this.#disk.open(this.#location.name);
+      this.#guard.opened();
+    }
+    return this.#file;
   }
 
-  #closeFile(): void {
-    const file = this.#file;
-    this.#file = null;
-    file?.close();
+  #closeFiles(): void {
+    const [file, replacement] = [this.#file, this.#replacement];
+    this.#file = this.#replacement = null;
+    try {
+      file?.close();
+    } finally {
+      replacement?.close();
+    }
   }
 
   #refusal(state: keyof typeof REFUSALS): Error {
@@ -194,4 +237,10 @@ async function writeDurably(file: DiskFile, bytes: Bytes, at: number): Promise<v
     file.write(bytes.subarray(done, done + MAX_PART_BYTES), at + done);
     await file.sync();
   }
+}
+
+/** Keeps the error's class and fields, which programs may examine. */
+function withRemedy(error: unknown, kind: DiskError["kind"], remedy: string): unknown {
+  const applies = error instanceof DiskError && error.kind === kind;
+  return applies ? new DiskError(kind, error.path, `${error.message}. ${remedy}`) : error;
 }

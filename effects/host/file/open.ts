@@ -1,17 +1,8 @@
 // Opens the file storage on the real file system.
-import * as O from "fp-ts/lib/Option.js";
-import fs from "node:fs";
-import { basename, dirname, resolve } from "node:path";
-import process from "node:process";
-import { promisify } from "node:util";
-import { diskError, systemDisk } from "../../runtime/disk/system_disk.ts";
-import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
 import type { HostStorage } from "../storage/storage.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { openStorage } from "./file_storage.ts";
-
-/** As in Linux, which then reports a loop. */
-const MAX_LINKS = 40;
+import { systemLocation } from "./location.ts";
 
 /**
  * Opens the storage of one node in the file `path`, whose directory must exist. The storage holds a lock on `PATH.lock`
@@ -38,30 +29,5 @@ export async function openFileStorage(
   if (typeof path !== "string" || path === "") refuse("The path", "the name of a file", path);
   const { isNew } = definedOptions(options, ["isNew"]);
   if (typeof isNew !== "boolean") refuse("isNew", "true at a node's first start, and false later", isNew);
-  // An absolute path still finds the file after the program has changed its working directory.
-  const absolute = followLinks(resolve(path));
-  const directory = dirname(absolute);
-  const disk = { ...systemDisk(directory), syncFolder: () => syncDirectory(directory) };
-  return await openStorage({ disk, name: basename(absolute), path }, isNew);
-}
-
-/**
- * The file to which a symbolic link leads, even if that does not exist yet. Otherwise the link would have a lock of its own,
- * and a snapshot would replace the link and leave its target outdated.
- */
-function followLinks(path: string, followed = 0): string {
-  const target = O.tryCatch(() => fs.readlinkSync(path)); // opening the file reports any real problem
-  if (O.isNone(target) || followed === MAX_LINKS) return path;
-  return followLinks(resolve(fs.realpathSync(dirname(path)), target.value), followed + 1);
-}
-
-/** Unlike `syncFolder` of `systemDisk`, this does not block the host's heartbeats while it waits for the disk. */
-async function syncDirectory(path: string): Promise<void> {
-  if (process.platform === "win32") return; // Windows cannot open a directory, and relies on the NTFS journal
-  try {
-    const directory = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDONLY));
-    await promisify(fs.fsync)(directory).finally(() => fs.closeSync(directory));
-  } catch (error) {
-    throw diskError(path, error);
-  }
+  return await openStorage(systemLocation(path), isNew);
 }

@@ -1,12 +1,14 @@
 // The file storage on a simulated disk that is killed, loses power, fills up, fails and flips bytes.
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { type Location, openStorage } from "../../../effects/host/file/file_storage.ts";
+import { openStorage } from "../../../effects/host/file/file_storage.ts";
+import type { Location } from "../../../effects/host/file/location.ts";
 import type { HostStorage, HostWrite } from "../../../effects/host/mod.ts";
-import type { Disk } from "../../../effects/runtime/disk/disk.ts";
+import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../support/times.ts";
+import { captureWarnings } from "../sole_host.ts";
 import { append, snapshot, storedAfter, vote } from "./writes.ts";
 
 const NAME = "node";
@@ -20,8 +22,14 @@ const WRITES = [
   vote(2),
 ];
 
-function open(disk: Location["disk"], isNew = false): Promise<HostStorage> {
-  return openStorage({ disk, name: NAME, path: NAME }, isNew);
+function locationOn(disk: Disk): Location {
+  const place = { disk, name: NAME };
+  const find: Location["find"] = () => ({ id: "", size: disk.open(NAME).size(), place: () => place });
+  return { ...place, path: NAME, find, copyAccess: () => null };
+}
+
+function open(disk: Disk, isNew = false): Promise<HostStorage> {
+  return openStorage(locationOn(disk), isNew);
 }
 
 async function readFrom(disk: Disk): Promise<readonly unknown[]> {
@@ -125,21 +133,27 @@ Deno.test("a kill at any disk operation loses no acknowledged write, and what th
   }));
 
 Deno.test("a power failure at any disk operation loses no acknowledged write", async () => {
+  using warnings = captureWarnings();
   const counts = { opened: 0, refused: 0 };
   await forEachKill(async (disk, acknowledged) => {
     for (let seed = 1; seed <= times(300, 12); seed++) {
       const crashed = disk.crash(seededRandom(seed));
-      const bytes = crashed.list("").includes(NAME) ? bytesOf(crashed) : new Uint8Array();
-      // If the disk has stored a line's end but not all of its other sectors, the line looks like a damaged vote.
-      const hasHole = bytes.at(-1) === 0x0a && String(bytes) !== String(bytesOf(disk).subarray(0, bytes.length)) &&
-        WRITES[acknowledged]?.snapshot === null;
-      if (hasHole) await assertRejects(() => readFrom(crashed), Error, "node is damaged: line");
+      const isRefused = crashed.list("").includes(NAME) && hasTornSector(bytesOf(crashed));
+      if (isRefused) await assertRejects(() => readFrom(crashed), Error, "node is damaged: line");
       else await assertRecovers(crashed, acknowledged);
-      counts[hasHole ? "refused" : "opened"]++;
+      counts[isRefused ? "refused" : "opened"]++;
     }
   });
   assertGreater(counts.opened, 20 * counts.refused);
+  assertGreater(warnings.length, 0);
 });
+
+/** This disk can also lose a part of a sector. If it has stored the line's end, the line looks like a damaged vote. */
+function hasTornSector(bytes: Uint8Array): boolean {
+  const lineStart = bytes.lastIndexOf(0x0a, -2) + 1;
+  return bytes.at(-1) === 0x0a &&
+    bytes.some((byte, at) => at > lineStart && at % 512 > 0 && (byte === 0) !== (bytes[at - 1] === 0));
+}
 
 Deno.test("a full disk fails the write, and leaves exactly the acknowledged writes", async () => {
   const failedWrites = new Set<number>();
@@ -207,6 +221,7 @@ Deno.test("a write that hangs past close fails, and does not touch the files of 
     const { promise, resolve } = Promise.withResolvers<void>();
     nextSync = promise;
     const hanging = first.write(write);
+    await new Promise((resolve) => setTimeout(resolve)); // until it has reached its fsync
     nextSync = null;
     first.close?.();
 
@@ -239,20 +254,21 @@ Deno.test("a changed byte stops the start and leaves the file alone, unless it i
   }
 });
 
-Deno.test("each proper prefix of the last line is a torn write, but a file without any line is damaged", async () => {
+Deno.test("each proper prefix of the last write is a torn write, but a file without any line is damaged", async () => {
   const original = memoryDisk();
   await writeAll(original, [snapshot(1, "s"), append(2, "€")]);
   const bytes = bytesOf(original);
   const firstEnd = bytes.indexOf(0x0a) + 1;
-  for (let length = 0; length < bytes.length; length++) {
+  for (let length = 0; length < bytes.length - 1; length++) {
     const disk = diskWith(bytes.subarray(0, length));
-    if (length < firstEnd) await assertRejects(() => readFrom(disk), Error, "it has no complete line");
+    if (length < firstEnd - 1) await assertRejects(() => readFrom(disk), Error, "it has no complete line");
     else assertEquals(await readFrom(disk), [snapshot(1, "s")]);
-    assertEquals(bytesOf(disk).length, Math.min(length, firstEnd));
+    assertEquals(bytesOf(disk).length, length < firstEnd - 1 ? length : firstEnd);
   }
 });
 
 Deno.test("random bytes are refused without being quoted, or count as a torn write", async () => {
+  using _ = captureWarnings();
   const random = seededRandom(1);
   const pieces = ["\n", "{", "}", '"', '{"lineCrc32":"', "00000000", '",', "secret", "[]", "null", "\0", "é"];
   const pick = (): string => pieces[Math.floor(random.next() * pieces.length)];
@@ -270,4 +286,71 @@ Deno.test("an ordinary write costs one write and one fsync", async () => {
   operations.length = 0;
   await storage.write(append(1, "x".repeat(100_000)));
   assertEquals(operations, ["write", "sync"]);
+});
+
+/** The file of these writes, with their fields in the order in which a host passes them. */
+async function fileOf(writes: readonly HostWrite[]): Promise<Uint8Array> {
+  const disk = memoryDisk();
+  const asFromHost = ({ entries, hardState, snapshot }: HostWrite): HostWrite => {
+    const write = { type: "Persist", hardState, entries, snapshot, sync: true, then: [] };
+    return write;
+  };
+  await writeAll(disk, writes.map(asFromHost));
+  return bytesOf(disk);
+}
+
+Deno.test("zeros are refused in a snapshot, in a part of a sector, and over a line break", async () => {
+  const long = "x".repeat(2_000);
+  const overhead = (await fileOf([append(1, "")])).length;
+  const endingAt = (end: number): HostWrite => append(1, "x".repeat(end - overhead));
+  const snapshotLine = await fileOf([snapshot(1, long)]);
+  const files = {
+    "the first line": (await fileOf([append(1, long)])).slice(1).fill(0, 512, 1_024),
+    "a snapshot": Uint8Array.of(0x0a, ...snapshotLine).fill(0, 512, 1_024),
+    "the start of a sector": (await fileOf([append(1, long)])).fill(0, 512, 1_023),
+    "the end of a sector": (await fileOf([append(1, long)])).fill(0, 513, 1_024),
+    "before a whole line": (await fileOf([endingAt(1_024), vote(2)])).fill(0, 512, 1_024),
+    "before the head of a line": (await fileOf([endingAt(950), vote(2)])).fill(0, 512, 1_024),
+    "after a whole line": (await fileOf([endingAt(513), append(2, long)])).fill(0, 512, 1_024),
+    "after the entries of a line": (await fileOf([endingAt(530), append(2, long)])).fill(0, 512, 1_024),
+    "before a line without its break": (await fileOf([endingAt(1_024), vote(2)])).fill(0, 512, 1_024).slice(0, -1),
+  };
+  for (const [name, bytes] of Object.entries(files)) {
+    await assertRejects(() => readFrom(diskWith(bytes)), Error, "sole voter", name);
+  }
+});
+
+Deno.test("a whole write is kept, whatever has replaced its line break", async () => {
+  using _ = captureWarnings();
+  const bytes = (await fileOf([vote(1), append(1, '}"\\')])).slice(0, -1);
+  for (const ending of ["", "\r", "  ", "\0\0\0", '?{"lineCrc32":"12']) {
+    const disk = diskWith(Uint8Array.of(...bytes, ...new TextEncoder().encode(ending)));
+    assertEquals((await readFrom(disk)).length, 2);
+    assertEquals(bytesOf(disk), Uint8Array.of(...bytes, 0x0a));
+  }
+});
+
+Deno.test("a file system that renumbers inodes, caches sizes or forbids a look fails no write", async () => {
+  let calls = 0;
+  for (const isForbidden of [false, true]) {
+    const location = locationOn(memoryDisk());
+    const find: Location["find"] = () =>
+      isForbidden ? "forbidden" : { id: `${++calls}`, size: 0, place: () => location };
+    const storage = await openStorage({ ...location, find }, true);
+    for (const write of WRITES) await storage.write(write);
+    assertEquals(await storage.read(), storedAfter(WRITES));
+  }
+});
+
+Deno.test("a snapshot that cannot replace the file names the remedy", async () => {
+  const writes = [append(1, "x".repeat(1_000)), snapshot(1, "x".repeat(1_000))];
+  const tight = memoryDisk({ capacity: 2_000 });
+  const { error } = await writeAll(tight, writes);
+  tight.resize(tight.used() + Number(/needs (\d+) bytes of free space/.exec(String(error))?.[1]));
+  const storage = await open(tight);
+  await storage.write(writes[1]);
+
+  tight.resize(Infinity);
+  tight.fail("rename");
+  await assertRejects(async () => await storage.write(writes[1]), DiskError, "mount its directory");
 });

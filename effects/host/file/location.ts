@@ -1,0 +1,93 @@
+// What the file storage needs of a file system, and how the real one provides it.
+import * as O from "fp-ts/lib/Option.js";
+import fs from "node:fs";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import process from "node:process";
+import { promisify } from "node:util";
+import type { Disk } from "../../runtime/disk/disk.ts";
+import { diskError, systemDisk } from "../../runtime/disk/system_disk.ts";
+import { codeOf, isForbidden } from "../../runtime/input/file_error.ts";
+import { mayRead } from "../../runtime/platform/permissions.ts";
+import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
+import { copyAccess } from "./access.ts";
+
+/** As in Linux, which then reports a loop. */
+const MAX_LINKS = 40;
+
+export interface Place {
+  /** The file's directory. */
+  readonly disk: Pick<Disk, "open" | "rename" | "remove" | "lock"> & { syncFolder(folder: ""): void | Promise<void> };
+  readonly name: string;
+}
+
+export interface FoundFile {
+  /** The device and the inode. Some file systems change them, or give all files the same. */
+  readonly id: string;
+  readonly size: number;
+  readonly place: () => Place;
+}
+
+export interface Location extends Place {
+  /** The file as the user has named it, for errors. */
+  readonly path: string;
+  /** Finds the file that a start would open now. */
+  readonly find: () => FoundFile | "missing" | "forbidden";
+  /** Gives another file of the directory the mode and owner of this one. Returns why the mode differs, or null. */
+  readonly copyAccess: (name: string) => string | null;
+}
+
+export function systemLocation(path: string): Location {
+  // An absolute path still finds the file after the program has changed its working directory.
+  const given = resolve(path);
+  const target = followLinks(given);
+  const real = O.toNullable(O.tryCatch(() => join(fs.realpathSync(dirname(target)), basename(target)))) ?? target;
+  // A deploy may delete a link for a moment, or with an old release, or rename the working directory. That loses no data,
+  // so each later path counts while the earlier ones lead nowhere.
+  const paths = [...new Set([given, target, real, path])].filter((one) => one === target || mayRead(one));
+  return {
+    ...placeOf(target),
+    path,
+    find: () => findFirst(paths),
+    copyAccess: (name) => copyAccess(target, join(dirname(target), name)),
+  };
+}
+
+function placeOf(path: string): Place {
+  const directory = dirname(path);
+  return { disk: { ...systemDisk(directory), syncFolder: () => syncDirectory(directory) }, name: basename(path) };
+}
+
+function findFirst(paths: readonly string[]): ReturnType<Location["find"]> {
+  for (const path of paths) {
+    try {
+      const { dev, ino, size } = fs.statSync(path);
+      return { id: `${dev}:${ino}`, size, place: () => placeOf(followLinks(path)) };
+    } catch (error) {
+      // After a change of the working directory, the relative path may lead anywhere.
+      if (isForbidden(error)) return isAbsolute(path) ? "forbidden" : "missing";
+      if (codeOf(error) !== "ENOENT" && codeOf(error) !== "ENOTDIR") throw diskError(path, error);
+    }
+  }
+  return "missing";
+}
+
+/**
+ * The file to which a symbolic link leads, even if that does not exist yet. Otherwise the link would have a lock of its own,
+ * and a snapshot would replace the link and leave its target outdated.
+ */
+function followLinks(path: string, followed = 0): string {
+  const target = O.tryCatch(() => fs.readlinkSync(path)); // opening the file reports any real problem
+  if (O.isNone(target) || followed === MAX_LINKS) return path;
+  return followLinks(resolve(fs.realpathSync(dirname(path)), target.value), followed + 1);
+}
+
+/** Unlike `syncFolder` of `systemDisk`, this does not block the host's heartbeats while it waits for the disk. */
+async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === "win32") return; // Windows cannot open a directory, and relies on the NTFS journal
+  try {
+    const directory = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDONLY));
+    await promisify(fs.fsync)(directory).finally(() => fs.closeSync(directory));
+  } catch (error) {
+    throw diskError(path, error);
+  }
+}
