@@ -1,10 +1,9 @@
 // The user's state machine, as the log sees it. Every method throws if the machine or one of its codecs fails.
 import type * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../runtime/realm.ts";
 import type { HostMachine } from "./api.ts";
-import { equalsEmptySnapshot, logCodec, notBytes, toBytes } from "./machine_codecs.ts";
+import { logCodec, notBytes } from "./machine_codecs.ts";
+import { decodeUnconverted, needsNoDataTest, willSnapshotsFail } from "./untyped_codecs.ts";
 
 export interface Replica<State = unknown> {
   readonly state: State;
@@ -23,13 +22,10 @@ export function replicaOf<State>(
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
   const codec = machine.stateCodec ?? logCodec<State>("stateCodec", undefined);
   const encoded: unknown = codec.encode(machine.initial);
-  // A codec that never saves anything may decode to the live state, so it is asked before that state changes.
-  const needsNoData = encoded ? (state: State) => equalsEmptySnapshot(codec)(state) : equalsEmptySnapshot(codec);
-  const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoData);
-  let state = copyInitial(encoded, codec);
-  if (typeof encoded === "string" || toBytes(codec, machine.initial, encoded) === null) {
-    warn(notBytes("stateCodec", encoded));
-  }
+  const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoDataTest(codec, encoded));
+  // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it.
+  let state = orThrow("The initial state", decodeUnconverted(codec, encoded));
+  if (willSnapshotsFail(codec, machine.initial, encoded)) warn(notBytes("stateCodec", encoded));
   return {
     get state() {
       return state;
@@ -58,16 +54,6 @@ export function replicaOf<State>(
       if (!predatesMachine) state = orThrow("The snapshot", stateCodec.decode(data));
     },
   };
-}
-
-/**
- * The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it. `decode`
- * gets the type that `encode` returns, such as text or a `Buffer`, because a program that never takes a snapshot works
- * with such a codec.
- */
-function copyInitial<State>(encoded: unknown, codec: Codec<State>): State {
-  const copy = isInstance(encoded, Uint8Array) ? Uint8Array.prototype.slice.call(encoded) : encoded;
-  return orThrow("The initial state", codec.decode(copy as Bytes));
 }
 
 /** A host without a machine must not skip commands, because its next snapshot would delete them. */
