@@ -6,6 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
+import { adaptMachine } from "../../runtime/node/contract/later_members.ts";
 import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
 import { seededRandom } from "../../runtime/random/random.ts";
 import { position } from "../../replay/checks/invariants/entries.ts";
@@ -135,8 +136,15 @@ async function applyEntries<Command, Reply, Query, Answer>(
     if (E.isLeft(command)) throw new Error(`The command codec cannot decode its own output: ${command.left}`);
     return command.right;
   });
-  const { index } = entries[entries.length - 1];
-  const made = commands.length === 0 ? [] : await machine.apply({ commands, index, records: () => [] });
+  const made: Reply[] = [];
+  let start = 0;
+  for (const [i, command] of commands.entries()) {
+    const endsBatch = adaptMachine(machine).endsBatch?.(command);
+    if (!endsBatch && i < commands.length - 1) continue;
+    const { index } = endsBatch ? given[i] : entries[entries.length - 1];
+    made.push(...await machine.apply({ commands: commands.slice(start, i + 1), index, records: () => [] }));
+    start = i + 1;
+  }
   return given.map((entry, i) => [position(entry), describeBytes(machine.codec.reply.encode(made[i]))]);
 }
 

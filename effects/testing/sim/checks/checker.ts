@@ -1,4 +1,5 @@
 // Checks a run by comparing the commands that replicas apply with the responses that clients receive.
+import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
@@ -9,6 +10,7 @@ import { type ClientContext, simulatedClient } from "../clients/simulated_nodes.
 import type { SimWorld } from "../workload.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation, RealTimeOrderCheck } from "./order.ts";
+import { decodeWith } from "../../../runtime/client/client_codec.ts";
 import { applySingle, checkAgainstReference } from "./reference_machine.ts";
 import { Replicas } from "./replicas.ts";
 import type { Sequence } from "./sequence.ts";
@@ -174,6 +176,7 @@ async function checkFinalStates<C, R, Q, A>(
   const { commands, passed } = replicas.sequence;
   const count = commands.length;
   const time = Math.max(commands.at(-1)?.time ?? 0, passed.at(-1)?.time ?? 0);
+  let lastIndex = count;
   const copies: NamedMachine<C, R, Q, A>[] = [];
   for (const { id, raft, gone } of world.hosts) {
     const watched = replicas.newest(id);
@@ -182,6 +185,7 @@ async function checkFinalStates<C, R, Q, A>(
       report("Lasting Writes", `node ${id} has applied ${watched.done} of ${count} commands at the end of the run`);
       return;
     }
+    lastIndex = Math.max(lastIndex, watched.index);
     const restored = app.machine({ clock, random: world.chance(`the snapshot of node ${id}`) });
     await restored.restore(watched.machine.snapshot(), { index: Math.max(count, watched.index), records: [] });
     copies.push({ name: `node ${id}`, machine: watched.machine }, {
@@ -192,7 +196,7 @@ async function checkFinalStates<C, R, Q, A>(
   for (let probe = 0; probe < PROBE_COUNT; probe++) await compareAnswers(app.query?.bind(app), reference, copies);
   const restored = copies.filter((_, i) => i % 2 === 1); // the live state machines must not be mutated
   for (let probe = 1; probe <= PROBE_COUNT; probe++) {
-    await compareReplies(app.command(random), 2 * count + probe);
+    await compareReplies(app.command(random), lastIndex + probe);
     await compareAnswers(app.query?.bind(app), reference, restored);
   }
 
@@ -215,9 +219,14 @@ async function checkFinalStates<C, R, Q, A>(
   }
 
   async function compareReplies(command: C, index: number): Promise<void> {
-    const reply = await applySingle(reference, command, { index, time });
+    // Each machine decodes its own command, because it may keep that object in its state.
+    const codec = reference.codec.command;
+    const data = E.tryCatch(() => new Uint8Array(codec.encode(command)), String);
+    if (E.isLeft(data) || E.isLeft(decodeWith(codec, data.right))) return; // a node would refuse it
+    const decode = (): C => E.getOrElse(() => command)(codec.decode(data.right.slice()));
+    const reply = await applySingle(reference, decode(), { index, time });
     for (const { name, machine } of restored) {
-      const theirs = await applySingle(machine, command, { index, time });
+      const theirs = await applySingle(machine, decode(), { index, time });
       if (equalBytes(reply, theirs)) continue;
       const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ${
         show(reply)

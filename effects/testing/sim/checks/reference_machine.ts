@@ -28,7 +28,7 @@ export async function checkAgainstReference<C, R, Q, A>(
     waiting = [...waiting, ...reads.get(count) ?? []];
     for (const { time } of times.get(count) ?? []) {
       waiting = await mismatchedReads(machine, waiting);
-      await machine.apply({ commands: [], index: count, time, records: () => [] });
+      await machine.apply({ commands: [], index: commands[count - 1]?.index ?? 0, time, records: () => [] });
     }
     waiting = await compareReads(machine, waiting, count, report);
   }
@@ -56,11 +56,11 @@ function completedReads<C, R, Q, A>(
 
 async function applyAndCompare<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  { command, reply, by, time }: AppliedCommand<C>,
+  { command, reply, by, index, time }: AppliedCommand<C>,
   count: number,
   report: ReportViolation,
 ): Promise<void> {
-  const reference = await applySingle(machine, command, { index: count, time });
+  const reference = await applySingle(machine, command, { index, time });
   if (equalBytes(reference, reply)) return;
   const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${
     show(command)

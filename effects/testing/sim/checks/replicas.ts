@@ -136,6 +136,7 @@ export class Replicas<Command, Reply, Query, Answer> {
         return machine.durability;
       },
       mayGrow: machine.mayGrow?.bind(machine),
+      endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
@@ -162,8 +163,11 @@ export class Replicas<Command, Reply, Query, Answer> {
       encode: (command) => prefixNumber(this.#operationOf(id, command), codec.encode(command)),
       decode: (bytes) => {
         if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
-        const decoded = codec.decode(bytes.subarray(NUMBER_BYTES));
-        return E.isLeft(decoded) ? decoded : E.right(tagCommand(decoded.right, readNumberPrefix(bytes)));
+        const data = bytes.subarray(NUMBER_BYTES);
+        const decoded = codec.decode(data);
+        if (E.isLeft(decoded)) return decoded;
+        const decodeAgain = (): Command => E.getOrElse(() => decoded.right)(codec.decode(data));
+        return E.right(tagCommand(decoded.right, readNumberPrefix(bytes), decodeAgain));
       },
       readsWhatItWrites: true,
     };
@@ -184,8 +188,8 @@ export class Replicas<Command, Reply, Query, Answer> {
     given: Batch<Command, Reply>,
   ): readonly Reply[] | Promise<readonly Reply[]> {
     const { machine } = watched;
-    const operations = given.commands.map((command) => untagCommand(command).operation);
-    const commands = given.commands.map((command) => untagCommand(command).command);
+    const tagged = given.commands.map(untagCommand);
+    const commands = tagged.map(({ command }) => command);
     const batch: Batch<Command, Reply> = {
       commands,
       index: given.index,
@@ -196,9 +200,13 @@ export class Replicas<Command, Reply, Query, Answer> {
     watched.begun += batch.commands.length;
     watched.time = null;
     const applied = (replies: readonly Reply[]): readonly Reply[] => {
-      for (let i = 0; i < replies.length && i < operations.length; i++) {
-        const [operation, command, reply] = [operations[i], batch.commands[i], machine.codec.reply.encode(replies[i])];
-        this.sequence.apply(watched.done++, { operation, command, reply, by: id, time: batch.time ?? 0 });
+      for (let i = 0; i < replies.length && i < tagged.length; i++) {
+        const { decodeAgain, operation } = tagged[i];
+        // The machine may keep the command in its state, and update it there.
+        const command = decodeAgain?.() ?? commands[i];
+        const reply = machine.codec.reply.encode(replies[i]);
+        const index = batch.index - (tagged.length - 1 - i);
+        this.sequence.apply(watched.done++, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
       }
       watched.done = watched.begun;
       watched.index = batch.index;

@@ -11,6 +11,8 @@ export interface AppliedCommand<Command> {
   readonly command: Command;
   /** The encoded reply. */
   readonly reply: Bytes;
+  /** The command's log index if it has ended its batch. Otherwise, it is counted back from the batch's last entry. */
+  readonly index: number;
   /** The command's log time. */
   readonly time: number;
   /** The first node that applied the command. */

@@ -53,7 +53,7 @@ function applied(...numbers: readonly number[]): Judged {
   let sum = 0;
   for (const [count, operation] of numbers.entries()) {
     sum += operation;
-    sequence.apply(count, { operation, command: operation, reply: encode(sum), by: 1, time: 0 });
+    sequence.apply(count, { operation, command: operation, reply: encode(sum), index: count + 1, by: 1, time: 0 });
   }
   return { sequence, violations, report };
 }
@@ -222,7 +222,7 @@ Deno.test("all replicas apply the same commands with the same replies, and none 
 
 Deno.test("log time is equal on all nodes and never decreases", () => {
   const { sequence, violations } = applied(1);
-  const next = { operation: 2, command: 2, reply: encode(3), by: 1, time: 10 };
+  const next = { operation: 2, command: 2, reply: encode(3), index: 2, by: 1, time: 10 };
   sequence.apply(1, next);
   sequence.apply(1, { ...next, by: 2 });
   assertEquals(violations, []);
