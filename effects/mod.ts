@@ -3,8 +3,9 @@
  * own storage and network, is `startHost` of `/host`.
  *
  * {@linkcode startNode} runs your {@linkcode StateMachine}, usually on {@linkcode fileStorage} and
- * {@linkcode tcpTransport}. {@linkcode replicate} needs only a reducer of JSON states. {@linkcode startJob} and
- * {@linkcode runOnLeader} run a function in one of your processes.
+ * {@linkcode tcpTransport}. {@linkcode stateMachineOf} makes one from a machine of `startHost`. {@linkcode replicate}
+ * needs only a reducer of JSON states. {@linkcode startJob} and {@linkcode runOnLeader} run a function in one of your
+ * processes.
  *
  * In tests, {@linkcode memoryStorage}, {@linkcode memoryNetwork} and {@linkcode SimulatedClock} replace the disk, the
  * network and the timers. The root entry point exports the same names, and has examples.
@@ -33,6 +34,7 @@ export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
 export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
 export * from "./runtime/node/contract/state_machine.ts";
+export { stateMachineOf } from "./host/adapter/state_machine_of.ts";
 export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
 export * from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";

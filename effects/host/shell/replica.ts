@@ -14,11 +14,19 @@ export interface Replica<State = unknown> {
   restore(data: Bytes): void;
 }
 
+export interface MachineReplica<State = unknown> extends Replica<State> {
+  /** Like `apply`, for a caller that decodes commands and reports errors itself. */
+  applyDecoded(command: unknown, index: number): unknown;
+}
+
+/** The machine's `apply` has returned something other than a state and a reply. */
+export class InvalidResult extends TypeError {}
+
 /** `warn` is called if the machine's first snapshot would stop the host. */
 export function replicaOf<State>(
   machine: HostMachine<State, unknown, unknown>,
   warn: (problem: string) => void = () => {},
-): Replica<State> {
+): MachineReplica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
   const codec = machine.stateCodec ?? logCodec<State>("stateCodec", undefined);
   const encoded: unknown = codec.encode(machine.initial);
@@ -26,7 +34,15 @@ export function replicaOf<State>(
   // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it.
   let state = orThrow("The initial state", decodeUnconverted(codec, encoded));
   if (willSnapshotsFail(codec, machine.initial, encoded)) warn(notBytes("stateCodec", encoded));
+  const applyDecoded = (command: unknown, index: number): unknown => {
+    const result = machine.apply(state, command, index);
+    const isPair = Array.isArray(result) && result.length === 2;
+    if (!isPair) throw new InvalidResult("apply must return [state, reply], and must not be async.");
+    state = result[0];
+    return result[1];
+  };
   return {
+    applyDecoded,
     get state() {
       return state;
     },
@@ -39,11 +55,7 @@ export function replicaOf<State>(
     },
     apply({ data, index }) {
       try {
-        const result = machine.apply(state, orThrow("The command", commandCodec.decode(data)), index);
-        const isPair = Array.isArray(result) && result.length === 2;
-        if (!isPair) throw new TypeError("apply must return [state, reply], and must not be async.");
-        state = result[0];
-        return result[1];
+        return applyDecoded(orThrow("The command", commandCodec.decode(data)), index);
       } catch (cause) {
         throw new Error(`The machine failed at entry ${index}: ${cause}`, { cause });
       }
@@ -71,7 +83,7 @@ function requireMachine(): never {
   throw new Error("Commands need a state machine. Pass the same `machine` to every host of the cluster.");
 }
 
-function orThrow<A>(subject: string, decoded: E.Either<string, A>): A {
+export function orThrow<A>(subject: string, decoded: E.Either<string, A>): A {
   if (decoded?._tag === "Right") return decoded.right;
   throw new Error(`${subject} cannot be decoded: ${decoded?.left ?? "decode must return an Either."}`);
 }

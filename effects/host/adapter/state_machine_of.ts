@@ -1,0 +1,95 @@
+// Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
+import type { Bytes } from "../../../core/entry.ts";
+import { concatBytes } from "../../runtime/bytes.ts";
+import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { HostMachine } from "../shell/api.ts";
+import { logCodec } from "../shell/machine_codecs.ts";
+import { orThrow, replicaOf } from "../shell/replica.ts";
+import { definedOptions, refuse } from "../validate.ts";
+import { copyData } from "./copy_data.ts";
+import { optionalJson, replyCodec } from "./value_codecs.ts";
+
+/**
+ * Runs a machine of `startHost` under `startNode` or `simulate`. The result holds one node's state, so call this function
+ * for each start. Its `codec` also serves `clientHandler` and `connect`. See `docs/reference/machines.md`.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import { stateMachineOf } from "@raftfold/raftfold";
+ * import type { HostMachine } from "@raftfold/raftfold/host";
+ *
+ * const sum: HostMachine<number, number, string> = { initial: 0, apply: (total, n) => [total + n, "added"] };
+ * const stateMachine = stateMachineOf(sum, { query: (total, limit: number) => total > limit }); // for startNode
+ * assertEquals(stateMachine.query(10), false);
+ * ```
+ *
+ * @throws If an option is invalid or unknown, or if a snapshot cannot hold the initial state.
+ * @category State machines
+ */
+export function stateMachineOf<State, Command, Reply, Query = unknown, Answer = State>(
+  machine: HostMachine<State, Command, Reply>,
+  options: {
+    /** Answers `read(query)`, and must not change the state. Default: every read copies the whole state. */
+    readonly query?: (state: State, query: Query) => Answer;
+    /** Returns the command that `apply` gets, given the log time in Unix milliseconds. Default: the proposed one. */
+    readonly withTime?: (command: Command, time: number) => Command;
+  } = {},
+): StateMachine<Command, Reply, Query, Answer> & {
+  readonly codec: { readonly query: Codec<Query>; readonly answer: Codec<Answer> };
+} {
+  if (typeof machine?.apply !== "function" || !("initial" in machine)) {
+    refuse("The machine", "an object with initial and apply", machine);
+  }
+  const { query, withTime } = definedOptions(options, ["query", "withTime"]);
+  if (query !== undefined && typeof query !== "function") refuse("query", "a function", query);
+  if (withTime !== undefined && typeof withTime !== "function") refuse("withTime", "a function", withTime);
+  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>, (problem) => {
+    throw new TypeError(problem);
+  });
+  // Without `query`, the answer is the state.
+  const stateCodec = logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>;
+  let applied = -1;
+  return {
+    codec: {
+      command: {
+        ...logCodec("commandCodec", machine.commandCodec),
+        encode: replica.encode,
+        readsWhatItWrites: machine.commandCodec === undefined,
+      },
+      reply: replyCodec(),
+      query: optionalJson(),
+      answer: query === undefined ? stateCodec : optionalJson(),
+    },
+    // A batch has only the index of its last entry, and nodes batch differently.
+    endsBatch: () => true,
+    apply({ commands, index, time = 0 }) {
+      if (commands.length === 0) return [];
+      if (commands.length > 1) {
+        throw new Error(`A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`);
+      }
+      if (index <= applied) {
+        throw new Error(
+          `This state machine has already applied entry ${applied}. Skip no entry: call stateMachineOf for each start of each node.`,
+        );
+      }
+      applied = index;
+      const command = withTime === undefined ? commands[0] : withTime(commands[0], time);
+      return [copyData(replica.applyDecoded(command, index) as Reply)];
+    },
+    query(asked) {
+      if (query !== undefined) return copyData(query(replica.state, asked));
+      // Only the machine's codec can copy instances of its classes.
+      if (machine.stateCodec !== undefined) return orThrow("The state", stateCodec.decode(replica.save()));
+      return copyData<unknown>(replica.state) as Answer;
+    },
+    async *snapshot() {
+      yield replica.save();
+    },
+    async restore(chunks) {
+      const copies: Bytes[] = []; // the node may reuse a chunk's memory
+      for await (const chunk of chunks) copies.push(new Uint8Array(chunk));
+      replica.restore(concatBytes(copies));
+      applied = -1;
+    },
+  };
+}

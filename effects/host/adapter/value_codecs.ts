@@ -1,0 +1,39 @@
+// Encodes the values for which a machine has no codec: replies, queries and answers. Snapshots store encoded replies.
+import * as E from "fp-ts/lib/Either.js";
+import { equalBytes } from "../../../core/bytes.ts";
+import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { plainJson } from "../shell/plain_json.ts";
+
+const ENCODER = new TextEncoder();
+
+/** A node takes empty bytes for a lost reply. This is JSON for any HTTP client, but `JSON.stringify` never writes it. */
+const UNDEFINED = ENCODER.encode("null ");
+
+/** Replicas compare encoded replies, so this text has no detail that could depend on the runtime. */
+const NOT_JSON = "The reply is not plain JSON.";
+
+/** Plain JSON, or `undefined`. */
+export function optionalJson<A>(): Codec<A> {
+  const json = plainJson<A>("Use plain data in queries and answers.");
+  return {
+    mediaType: json.mediaType,
+    encode: (value) => value === undefined ? UNDEFINED.slice() : json.encode(value),
+    decode: (data) => equalBytes(data, UNDEFINED) ? E.right(undefined as A) : json.decode(data),
+  };
+}
+
+/** The command is already applied, so a reply that JSON would change fails only when a retry or a client decodes it. */
+export function replyCodec<Reply>(): Codec<Reply> {
+  const json = optionalJson<Reply>();
+  return {
+    mediaType: json.mediaType,
+    encode(reply) {
+      try {
+        return json.encode(reply);
+      } catch {
+        return ENCODER.encode(NOT_JSON);
+      }
+    },
+    decode: (data) => E.mapLeft(() => `${NOT_JSON} Let apply reply with plain data.`)(json.decode(data)),
+  };
+}
