@@ -31,6 +31,21 @@
  * assertEquals(waiting.flatMap((one) => one.type === "RequestVote" ? one.to : []), [2, 3]);
  * ```
  *
+ * ## Run a host
+ *
+ * A machine is a reducer too, which returns its next state and a reply. With more voters, `send` carries JSON to their
+ * `receive`.
+ *
+ * ```ts
+ * import { memoryHostStorage, startHost } from "@raftfold/raftfold/host";
+ *
+ * const machine = { initial: 0, apply: (sum: number, add: number) => [sum + add, sum + add] as const };
+ * const host = await startHost({ id: 1, voters: [1], storage: memoryHostStorage(), send() {}, machine });
+ * await host.waitForLeader();
+ * console.log(await host.propose(5)); // an fp-ts Either
+ * await host.close();
+ * ```
+ *
  * ## Test and replay
  *
  * `createCluster` checks Raft's invariants at every step, and needs no permissions:
@@ -88,31 +103,17 @@
  *
  * ## Replicate any state machine
  *
- * {@linkcode startNode} runs a {@linkcode StateMachine} with your own commands, queries and snapshots.
+ * {@linkcode startNode} has its own network, files, retries and backups. It runs a {@linkcode StateMachine}, which
+ * {@linkcode stateMachineOf} makes from a machine of `startHost`.
  *
  * ```ts ignore
- * import * as t from "io-ts";
- * import { fileStorage, jsonCodec, startNode, type StateMachine, tcpTransport } from "@raftfold/raftfold";
+ * import { fileStorage, startNode, stateMachineOf, tcpTransport } from "@raftfold/raftfold";
  *
- * function counter(): StateMachine<number, number, null, number> {
- *   let sum = 0;
- *   return {
- *     codec: { command: jsonCodec(t.number), reply: jsonCodec(t.number) },
- *     apply: ({ commands }) => commands.map((by) => sum += by),
- *     query: () => sum,
- *     async *snapshot() {
- *       yield new TextEncoder().encode(`${sum}`);
- *     },
- *     async restore(chunks) {
- *       for await (const chunk of chunks) sum = Number(new TextDecoder().decode(chunk));
- *     },
- *   };
- * }
- *
+ * const stateMachine = stateMachineOf({ initial: 0, apply: (sum: number, add: number) => [sum + add, sum + add] });
  * const id = 1; // of this process
  * const cluster = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
  * const transport = tcpTransport({ listen: cluster[id] });
- * const node = await startNode({ id, cluster, transport, storage: fileStorage(`data/${id}`), stateMachine: counter() });
+ * const node = await startNode({ id, cluster, transport, storage: fileStorage(`data/${id}`), stateMachine });
  * console.log(await node.propose(5)); // an fp-ts Either: the sum, or why there is no reply
  * ```
  *
