@@ -1,4 +1,4 @@
-// The option `forward` of `startHost`. Each rule has a mutant in tests/testing/mutants/list/host_forwarding.ts.
+// The option `forward` of `startHost`. core/host/forwarding/protocol.ts has the rules that these tests cite.
 import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { type Message, step } from "../../core/mod.ts";
@@ -113,7 +113,7 @@ Deno.test("forward: an invalid batch is refused, and so is every batch that lack
   assertEquals(await textAfterAll(cluster), "a");
 });
 
-Deno.test("forward, rule 1: only the unanswered commands that have appeared are uncertain when the leader dies", async () => {
+Deno.test("forward, FWD-6: only the unanswered commands that have appeared are uncertain when the leader dies", async () => {
   await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 6 } }); // two commands, or one entry
   const host = cluster.host(2);
   let appends = 0;
@@ -128,7 +128,7 @@ Deno.test("forward, rule 1: only the unanswered commands that have appeared are 
   assertEquals([failureOf(a), b, c, host.state], [["Unknown", true], E.right(2), E.right(3), "abc"]);
 });
 
-Deno.test("forward, rule 1: replaced commands go to the next leader before new ones", async () => {
+Deno.test("forward, FWD-1: replaced commands go to the next leader before new ones", async () => {
   for (const id of [1, 2]) {
     await using cluster = await forwardingCluster();
     const host = cluster.host(id);
@@ -141,7 +141,7 @@ Deno.test("forward, rule 1: replaced commands go to the next leader before new o
   }
 });
 
-Deno.test("forward, rule 1: an unanswered command that a snapshot may contain is not sent again", async () => {
+Deno.test("forward, FWD-6: an unanswered command that a snapshot may contain is not sent again", async () => {
   await using cluster = await forwardingCluster({ snapshotEvery: 1 });
   cluster.delaysOf = ({ to }) => to === 2 ? [] : [1];
   const proposal = cluster.host(2).propose("a");
@@ -152,7 +152,7 @@ Deno.test("forward, rule 1: an unanswered command that a snapshot may contain is
   assertEquals([failureOf(await cluster.until(proposal)), await textAfterAll(cluster)], [["Unknown", true], "abc"]);
 });
 
-Deno.test("forward, rule 2: no copy of a batch is appended again, also after its sender has restarted", async () => {
+Deno.test("forward, FWD-3: no copy of a batch is appended again, also after its sender has restarted", async () => {
   await using cluster = await forwardingCluster();
   for (const command of "ab") right(await cluster.until(cluster.host(2).propose(command)));
   cluster.crash(2);
@@ -164,7 +164,7 @@ Deno.test("forward, rule 2: no copy of a batch is appended again, also after its
   assertEquals(await textAfterAll(cluster), "abc");
 });
 
-Deno.test("forward, rule 2: a leader drops the batches of its earlier terms", async () => {
+Deno.test("forward, FWD-2: a leader drops the batches of its earlier terms", async () => {
   await using cluster = await forwardingCluster();
   right(await cluster.until(cluster.host(2).propose("a")));
   right(await cluster.until(cluster.host(1).transferLeadership(3)));
@@ -173,7 +173,7 @@ Deno.test("forward, rule 2: a leader drops the batches of its earlier terms", as
   assertEquals(await textAfterAll(cluster), "a");
 });
 
-Deno.test("forward, rule 3: a copy of a refused batch is refused too", async () => {
+Deno.test("forward, FWD-3: a copy of a refused batch is refused too", async () => {
   await using cluster = await forwardingCluster({ raft: { maxUncommittedSize: 4 } });
   cluster.delaysOf = losing("AppendResponse");
   cluster.host(1).propose("a");
@@ -183,7 +183,7 @@ Deno.test("forward, rule 3: a copy of a refused batch is refused too", async () 
   assertEquals(await textAfterAll(cluster), "a");
 });
 
-Deno.test("forward, rule 3: a node that is not a member gets no answer, and learns that its request has no effect", async () => {
+Deno.test("forward, FWD-3: a node that is not a member gets no answer, and learns that its request has no effect", async () => {
   await using cluster = await forwardingCluster();
   cluster.delaysOf = losing("ProposeBatch", "ReadBatch");
   cluster.host(3).propose("a", { timeoutMs: 50 });
@@ -201,7 +201,7 @@ Deno.test("forward, rule 3: a node that is not a member gets no answer, and lear
   ]);
 });
 
-Deno.test("forward, rule 4: a reply is kept until the answer arrives", async () => {
+Deno.test("forward, FWD-5: a reply is kept until the answer arrives", async () => {
   await using cluster = await forwardingCluster();
   cluster.delaysOf = losing("ProposeBatchResponse");
   const proposal = cluster.host(2).propose("a");
@@ -211,7 +211,7 @@ Deno.test("forward, rule 4: a reply is kept until the answer arrives", async () 
   assertEquals([await cluster.until(proposal), await textAfterAll(cluster)], [E.right(1), "a"]);
 });
 
-Deno.test("forward, rule 5: a restarted node with the same seed does not get the answer to an earlier batch", async () => {
+Deno.test("forward, FWD-4: a restarted node with the same seed does not get the answer to an earlier batch", async () => {
   await using cluster = new HostCluster([1, 2, 3], (id) => ({ forward: true, random: seededRandom(id) }));
   for (const id of [1, 2, 3]) await cluster.start(id);
   const id = right(await cluster.until(cluster.host(1).waitForLeader())).id % 3 + 1;
@@ -220,7 +220,7 @@ Deno.test("forward, rule 5: a restarted node with the same seed does not get the
   assertEquals(await cluster.until((await cluster.start(id)).propose("b")), E.right(2));
 });
 
-Deno.test("forward, rule 6: a restarted sole voter confirms a learner's read only after it knows the commit index", async () => {
+Deno.test("forward, FWD-7: a restarted sole voter confirms a learner's read only after it knows the commit index", async () => {
   await using cluster = await forwardingCluster({}, [1]);
   await cluster.start(2);
   right(await cluster.until(cluster.host(1).changeMembers({ addLearners: [2] })));
@@ -234,7 +234,7 @@ Deno.test("forward, rule 6: a restarted sole voter confirms a learner's read onl
   assertEquals(await cluster.until(cluster.host(2).read()), E.right("a"));
 });
 
-Deno.test("forward, rule 7: a former leader neither answers nor relays a read, which then goes to the next one", async () => {
+Deno.test("forward, FWD-7: a former leader neither answers nor relays a read, which then goes to the next one", async () => {
   await using cluster = await forwardingCluster();
   cluster.delaysOf = losing("ReadBatch");
   const read = cluster.host(2).read();
@@ -248,7 +248,7 @@ Deno.test("forward, rule 7: a former leader neither answers nor relays a read, w
   assertEquals(cluster.sent.filter(({ type }) => type.includes("Read")), []);
 });
 
-Deno.test("forward, rule 8: each repetition of a read has a ticket of its own", async () => {
+Deno.test("forward: each repetition of a read has a ticket of its own", async () => {
   const reads: Message[] = [];
   await using cluster = await forwardingCluster({
     step(node, message) {
@@ -265,7 +265,7 @@ Deno.test("forward, rule 8: each repetition of a read has a ticket of its own", 
   assertEquals(new Set(reads.map((message) => Reflect.get(message, "ticket"))).size, 2);
 });
 
-Deno.test("forward, rule 9: under a leader without the option, requests fail at once, until an upgrade replaces it", async () => {
+Deno.test("forward, FWD-8: under a leader without the option, requests fail at once, until an upgrade replaces it", async () => {
   let upgraded = [2, 3];
   await using cluster = new HostCluster([1, 2, 3], (id) => ({ forward: upgraded.includes(id) }));
   for (const id of [1, 2, 3]) await cluster.start(id);

@@ -3,6 +3,8 @@
 // stops the host.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
+import { type View, viewOf } from "../../../core/host/forwarding/view.ts";
+import type { Result } from "../../../core/host/outcome.ts";
 import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
@@ -19,12 +21,6 @@ import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
-
-/** An applied entry, and the machine's reply if it is a command. */
-export interface Result {
-  readonly entry: Entry;
-  readonly reply: unknown;
-}
 
 export class Driver {
   node: Node;
@@ -63,6 +59,10 @@ export class Driver {
   get leader(): O.Option<HostLeader> {
     const { lead, term } = this.node;
     return O.isSome(lead) ? O.some({ id: lead.value, term }) : O.none;
+  }
+
+  get view(): View {
+    return viewOf(this.node, this.applied, this.writes.isWriting);
   }
 
   /** Like `give`, for a peer's message. */

@@ -1,5 +1,6 @@
 // How a request ends, and what a failure says to the user.
 import * as E from "fp-ts/lib/Either.js";
+import type { Doubt, Refusal } from "../../../core/host/forwarding/sender.ts";
 import type { HostFailure } from "./api.ts";
 
 /** A request's result, or a failure whose other fields have their defaults. */
@@ -20,6 +21,24 @@ export const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
     "and that its writes and theirs take much less than an election timeout.",
   Aborted: "The request's signal was aborted.",
   Stopped: "The host has stopped. If an error has caused that, `stopped` rejects with it.",
+};
+
+/** The failure for each reason that core/host gives. */
+export const FAILURES: Readonly<Record<Doubt | Refusal | "Replaced", Outcome<never>>> = {
+  Replaced: E.left({ type: "Replaced", mayTakeEffect: false }),
+  InSnapshot: failure("Unknown"),
+  AnswerLost: E.left({
+    type: "Unknown",
+    message:
+      "The leader was replaced before it answered, and the command may be in the log. Read the state to learn the outcome.",
+  }),
+  Unsupported: E.left({
+    type: "NotLeader",
+    message:
+      "The leader runs without the option forward. Send the request to the leader, or give all nodes that option.",
+  }),
+  Removed: E.left({ type: "NotLeader", message: "This node has been removed. Send the request to a member." }),
+  Overloaded: failure("Overloaded"),
 };
 
 export function failure(type: HostFailure["type"]): Outcome<never> {

@@ -1,7 +1,7 @@
 // The boundary between a host and the user's network: JSON leaves through `send`, and arrives through `receive`.
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
-import type { BatchMessage } from "../../../core/host/forwarding.ts";
+import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";

@@ -6,14 +6,15 @@ import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "..
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
 import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
+import { isPending, replyTo } from "../../../core/host/outcome.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { reasonOf } from "../../runtime/reason.ts";
 import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
-import type { Driver, Result } from "./driver.ts";
-import { failure, invalid, type Outcome } from "./failures.ts";
+import type { Driver } from "./driver.ts";
+import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";
 import type { Batch, Procedure } from "./requests.ts";
 
 type MemberChanges = Parameters<RunningHost["changeMembers"]>[0];
@@ -48,7 +49,7 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
   // A later leader may keep only some of the entries.
   for (const [i, request] of requests.entries()) {
     const entry = { index: index + i, term };
-    while (isPending(driver, entry)) yield "entry applied";
+    while (isPending(driver.applied, entry)) yield "entry applied";
     request.finish(outcomeOf(driver, entry));
   }
   return E.right(undefined);
@@ -139,7 +140,7 @@ export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
 function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
   const appended = append(driver, batch.ticket, [entry]);
   if (E.isLeft(appended)) return appended;
-  while (isPending(driver, appended.right)) yield "entry applied";
+  while (isPending(driver.applied, appended.right)) yield "entry applied";
   return outcomeOf(driver, appended.right);
 }
 
@@ -152,21 +153,9 @@ export function append(driver: Driver, ticket: Ticket, entries: readonly Proposa
   return E.left({ type: type ?? "NotLeader", mayTakeEffect: false });
 }
 
-/** Terms never fall within a log, so an applied entry of a later term also ends the wait for an entry. */
-export function isPending({ applied }: Driver, { index, term }: EntryId): boolean {
-  return applied.index < index && applied.term <= term;
-}
-
-/** The outcome of an entry that is no longer pending. If the entry was applied, `results` must have it. */
-export function outcomeOf(
-  driver: Driver,
-  { index, term }: EntryId,
-  results: ReadonlyMap<number, Result> = driver.results,
-): Outcome<unknown> {
-  const result = results.get(index);
-  if (result?.entry.term === term) return E.right(result.reply);
-  const isInSnapshot = result === undefined && index <= driver.applied.index;
-  return isInSnapshot ? failure("Unknown") : E.left({ type: "Replaced", mayTakeEffect: false });
+function outcomeOf({ applied, results }: Driver, entry: EntryId): Outcome<unknown> {
+  const reply = replyTo(entry, applied, results);
+  return E.isRight(reply) ? reply : FAILURES[reply.left];
 }
 
 function isLeader({ node }: Driver): boolean {

@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { MAX_WAITING } from "../../../core/host/forwarding.ts";
+import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { hasMethod } from "../../runtime/options/guards.ts";
 import { reasonOf } from "../../runtime/reason.ts";
@@ -61,6 +61,8 @@ export interface Batch {
   /** Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. */
   phase: "open" | "closed" | "submitted" | "confirming";
   wait: Wait;
+  /** Called when its last request has ended. */
+  onEnd: (() => void) | null;
 }
 
 /** What the requests need from their host. */
@@ -102,7 +104,14 @@ export class Requests {
       const admitted = this.#admit(options, encode);
       if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
       if (batch === undefined || !hasRoom(batch, this.#maxBatchBytes - admitted.right.length)) {
-        batch = { ticket: this.newTicket(), requests: new Set(), bytes: 0, phase: "open", wait: "next turn" };
+        batch = {
+          ticket: this.newTicket(),
+          requests: new Set(),
+          bytes: 0,
+          phase: "open",
+          wait: "next turn",
+          onEnd: null,
+        };
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
@@ -182,7 +191,10 @@ export class Requests {
     return new Promise((resolve) => {
       const finish = (outcome: Outcome<A>): void => {
         if (!batch.requests.delete(request)) return;
-        if (batch.requests.size === 0) this.#queues.get(batch.wait)?.delete(batch);
+        if (batch.requests.size === 0) {
+          this.#queues.get(batch.wait)?.delete(batch);
+          batch.onEnd?.();
+        }
         this.#count--;
         this.#bytes -= data.length;
         deadline.remove(request);

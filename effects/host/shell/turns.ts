@@ -4,7 +4,7 @@
 // so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
 // `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
 import * as O from "fp-ts/lib/Option.js";
-import type { BatchMessage } from "../../../core/host/forwarding.ts";
+import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
@@ -118,7 +118,7 @@ export class Turns {
     this.#handle(input);
     if (this.#isRunning) this.#reportLeader(driver.leader);
     forwarding?.sender.advance();
-    forwarding?.leader.advance();
+    forwarding?.leader.give({ type: "Advance", view: driver.view });
     requests.resume();
     driver.endTurn();
     // The write starts last, so that it includes everything that this turn has produced.
@@ -148,19 +148,20 @@ export class Turns {
     if (this.driver.writes.isFull) return;
     const [first] = this.driver.receive(message);
     if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
-    if (isOffer && message.term === this.driver.node.term) this.forwarding?.sender.offered();
+    if (isOffer && message.term === this.driver.node.term) {
+      this.forwarding?.sender.give({ type: "Offer", view: this.driver.view });
+    }
   }
 
   /** A host that has restarted without the option may still receive batches, and ignores them. */
   #handleBatch(message: BatchMessage): void {
     switch (message.type) {
       case "ProposeBatch":
-        return this.forwarding?.leader.propose(message);
       case "ReadBatch":
-        return void this.forwarding?.leader.read(message);
+        return this.forwarding?.leader.give({ type: "Request", view: this.driver.view, request: message });
       case "ProposeBatchResponse":
       case "ReadBatchResponse":
-        return this.forwarding?.sender.receive(message);
+        return this.forwarding?.sender.give({ type: "Response", view: this.driver.view, response: message });
     }
   }
 

@@ -1,7 +1,7 @@
-// The JSON of the messages in core/host/forwarding.ts. Hosts of different releases exchange them, so they are a format.
+// The JSON of the messages in core/host/forwarding/protocol.ts. Hosts of different releases exchange them, so they are a format.
 import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
-import type { BatchMessage } from "../../../../core/host/forwarding.ts";
+import type { BatchMessage } from "../../../../core/host/forwarding/protocol.ts";
 import { HEADER } from "../../../json/message.ts";
 import { completeStruct, type Field, required } from "../../../json/struct.ts";
 import { bytes } from "../../../json/text_bytes.ts";

@@ -1,16 +1,15 @@
-// The leader's side of the protocol in core/host/forwarding.ts. It holds at most one batch and one read for each member.
+// Carries out the effects of core/host/forwarding/leader.ts.
 import * as E from "fp-ts/lib/Either.js";
-import { type NodeId, proposal } from "../../../../core/entry.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { proposal } from "../../../../core/entry.ts";
 import {
-  admit,
-  type Answer,
-  type Answered,
-  type BatchHeader,
-  isMember,
-  mustWait,
-  type ProposeBatch,
-  type ReadBatch,
-} from "../../../../core/host/forwarding.ts";
+  type LeaderEffect,
+  type LeaderInput,
+  type LeaderState,
+  NEW_LEADER,
+  stepLeader,
+} from "../../../../core/host/forwarding/leader.ts";
+import type { ProposeBatch, ReadBatch } from "../../../../core/host/forwarding/protocol.ts";
 import type { Driver } from "../driver.ts";
 import type { Network } from "../network.ts";
 import { append, confirmRead } from "../procedures.ts";
@@ -21,12 +20,7 @@ export class ForwardingLeader {
   readonly #requests: Requests;
   readonly #network: Network;
   readonly #confirmRead: Submit<number>;
-  /** A batch that another replaces here is lost, and its sender repeats it. */
-  readonly #waiting = new Map<NodeId, ProposeBatch>();
-  /** The latest read of each member for which one is being confirmed. */
-  readonly #reads = new Map<NodeId, ReadBatch>();
-  readonly #senders = new Map<NodeId, Map<string, Answered>>();
-  #ledTerm = -1;
+  #state: LeaderState = NEW_LEADER;
 
   constructor(driver: Driver, requests: Requests, network: Network) {
     this.#driver = driver;
@@ -35,55 +29,32 @@ export class ForwardingLeader {
     this.#confirmRead = requests.submitter((batch) => confirmRead(driver, batch));
   }
 
-  propose(batch: ProposeBatch): void {
-    if (isMember(this.#driver.node, batch.from)) this.#waiting.set(batch.from, batch);
+  give(input: LeaderInput): void {
+    const [state, outbox] = stepLeader(this.#state, input);
+    this.#state = state;
+    for (const effect of outbox) this.#execute(effect);
   }
 
-  /** A node that does not lead sends no answer. It must not relay the read, whose sender finds the next leader itself. */
-  async read(request: ReadBatch): Promise<void> {
-    const { from, number, sender } = request;
-    if (!isMember(this.#driver.node, from)) return;
-    const isConfirming = this.#reads.has(from);
-    this.#reads.set(from, request);
-    if (isConfirming) return;
-    const index = await this.#confirmRead();
-    const latest = this.#reads.get(from) ?? request;
-    this.#reads.delete(from);
-    // A read that has arrived meanwhile needs a confirmation that begins after it.
-    if (latest.number !== number || latest.sender !== sender) this.read(latest);
-    if (E.isRight(index)) this.#network.send({ type: "ReadBatchResponse", ...responseTo(request), index: index.right });
-  }
-
-  /** Call once in each turn. */
-  advance(): void {
-    const { node, writes } = this.#driver;
-    if (node.role === "leader" && node.term !== this.#ledTerm) {
-      this.#ledTerm = node.term;
-      this.#senders.clear();
+  #execute(effect: LeaderEffect): void {
+    switch (effect.type) {
+      case "Send":
+        return void this.#network.send(effect.message);
+      case "Append":
+        return this.#append(effect.batch);
+      case "Confirm":
+        return void this.#confirm(effect.read);
     }
-    if (this.#waiting.size === 0 || mustWait(node, writes.isWriting)) return;
-    for (const batch of this.#waiting.values()) this.#answer(batch);
-    this.#waiting.clear();
   }
 
-  #answer(batch: ProposeBatch): void {
-    const senders = this.#senders.get(batch.from) ?? new Map<string, Answered>();
-    const admission = admit(this.#driver.node, this.#ledTerm, senders, batch);
-    if (admission.type === "Ignore") return;
-    const answer = admission.type === "Append" ? this.#append(batch) : admission.answer;
-    if (admission.type !== "Repeat") {
-      this.#senders.set(batch.from, senders.set(batch.sender, { number: batch.number, answer }));
-    }
-    this.#network.send({ type: "ProposeBatchResponse", ...responseTo(batch), answer });
+  #append(batch: ProposeBatch): void {
+    const appended = append(this.#driver, this.#requests.newTicket(), batch.commands.map((data) => proposal(data)));
+    // Raft can only refuse for its own limit, `raft.maxUncommittedSize`.
+    const answer = E.isRight(appended) ? appended.right.index : "Overloaded";
+    this.give({ type: "Appended", view: this.#driver.view, batch, answer });
   }
 
-  /** The reducer can only refuse for its own limit, `raft.maxUncommittedSize`. */
-  #append({ commands }: ProposeBatch): Answer {
-    const appended = append(this.#driver, this.#requests.newTicket(), commands.map((data) => proposal(data)));
-    return E.isRight(appended) ? appended.right.index : "Overloaded";
+  async #confirm(read: ReadBatch): Promise<void> {
+    const index = O.getRight(await this.#confirmRead());
+    this.give({ type: "Confirmed", view: this.#driver.view, read, index });
   }
-}
-
-function responseTo({ from, number, sender, term, to }: BatchHeader): BatchHeader {
-  return { from: to, to: from, term, sender, number };
 }

@@ -69,7 +69,7 @@ export const HOST: readonly Mutant[] = [
   {
     name: "host-settles-by-index-alone",
     description: "A proposal succeeds with the reply of the entry that has replaced it.",
-    file: "effects/host/shell/procedures.ts",
+    file: "core/host/outcome.ts",
     find: "result?.entry.term === term",
     replace: "result !== undefined",
     ...caughtBy("startHost, rule 8:"),
