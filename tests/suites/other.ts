@@ -30,6 +30,8 @@ import "../host/file/faults_test.ts";
 import "../host/file/files_test.ts";
 import "../host/fold_persists_test.ts";
 import "../host/forwarding_guide_test.ts";
+import "../host/forwarding_load_test.ts";
+import "../host/forwarding_removal_test.ts";
 import "../host/forwarding_test.ts";
 import "../host/growth_test.ts";
 import "../host/handwritten_test.ts";

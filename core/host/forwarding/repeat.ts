@@ -1,15 +1,23 @@
 // When a sender repeats an unanswered batch. Safety does not depend on it.
+//
+// A small batch is cheap to repeat. The copy of a large one would delay the next batch on a slow link, so it waits for twice
+// the time that its size needs at the link's measured speed. On a fast link, a loss therefore costs a few round trips.
+//
+// An answer that overtakes the batch would be no proof of a loss: with one request for each message, small messages always
+// overtake a large one.
 import { MAX_SMALL_BYTES } from "../catch_up.ts";
 
 /** The longest wait before a large batch is sent again, in election timeouts. */
 const MAX_REPEAT_TIMEOUTS = 8;
-/** The speed that is assumed for a link before a very large batch is sent again. */
-const BYTES_PER_TICK = 500_000;
+/** The speed that is assumed for a very large batch, unless a higher one has been measured. */
+const ASSUMED_BYTES_PER_TICK = 500_000;
 /** How much the backoff drains in an idle tick. At this rate, a pause causes an extra copy only if the link has time for it. */
 const BACKOFF_DRAIN = 0.25;
 
 /** What a sender has measured about its link to the leader. */
 export interface Link {
+  /** The highest speed that an answer has proved. Each copy halves it, because the link may have become slower. */
+  readonly bytesPerTick: number;
   /**
    * The least wait for a large batch, in ticks. As in TCP, it doubles with each copy and carries over to the next batch, which
    * may queue behind those copies. An answer replaces it by the measured time, and it drains while no batch is in flight.
@@ -25,7 +33,7 @@ export interface Attempts {
   readonly ticksSinceLast: number;
 }
 
-export const UNMEASURED_LINK: Link = { backoff: 0 };
+export const UNMEASURED_LINK: Link = { bytesPerTick: 0, backoff: 0 };
 
 export function firstAttempt(bytes: number): Attempts {
   return { bytes, copies: 1, ticksSinceFirst: 0, ticksSinceLast: 0 };
@@ -36,22 +44,36 @@ export function afterTick(attempts: Attempts): Attempts {
 }
 
 /** The ticks between the last copy and the next. */
-export function repeatTicks({ backoff }: Link, { bytes, copies }: Attempts, electionTick: number): number {
+export function repeatTicks(
+  { backoff, bytesPerTick }: Link,
+  { bytes, copies }: Attempts,
+  electionTick: number,
+): number {
   if (bytes <= MAX_SMALL_BYTES) return Math.min(2 ** copies, electionTick);
-  return Math.min(Math.max(electionTick, backoff, bytes / BYTES_PER_TICK), MAX_REPEAT_TIMEOUTS * electionTick);
+  // The first tick may follow the copy at once, so it does not count.
+  const measured = 1 + 2 * bytes / bytesPerTick;
+  // Small batches prove only a low speed, also on a fast link.
+  const assumed = Math.max(electionTick, bytes / ASSUMED_BYTES_PER_TICK);
+  return Math.min(Math.max(Math.min(measured, assumed), backoff), MAX_REPEAT_TIMEOUTS * electionTick);
 }
 
 export function afterCopy(link: Link, attempts: Attempts, waitedTicks: number): readonly [Link, Attempts] {
-  return [{ backoff: Math.max(link.backoff, 2 * waitedTicks) }, {
-    ...attempts,
-    copies: attempts.copies + 1,
-    ticksSinceLast: 0,
-  }];
+  return [
+    { bytesPerTick: link.bytesPerTick / 2, backoff: Math.max(link.backoff, 2 * waitedTicks) },
+    {
+      ...attempts,
+      copies: attempts.copies + 1,
+      ticksSinceLast: 0,
+    },
+  ];
 }
 
 /** With several copies, the measured time may be mostly a wait. */
-export function afterAnswer(link: Link, { copies, ticksSinceFirst }: Attempts): Link {
-  return { ...link, backoff: ticksSinceFirst * (copies === 1 ? 2 : 1.25) };
+export function afterAnswer(link: Link, { bytes, copies, ticksSinceFirst }: Attempts): Link {
+  return {
+    bytesPerTick: Math.max(link.bytesPerTick, bytes / (ticksSinceFirst + 1)),
+    backoff: ticksSinceFirst * (copies === 1 ? 2 : 1.25),
+  };
 }
 
 export function afterIdleTick(link: Link): Link {

@@ -15,13 +15,35 @@ export interface Learned {
   readonly offeredTerm: number;
   /** The last term whose leader has answered that it no longer leads. */
   readonly endedTerm: number;
-  readonly wasMember: boolean;
+  /** For this many more ticks, a removal in the node's log may be outdated, so the node waits to be added again. */
+  readonly rejoinTicks: number;
 }
 
-export function routeOf(view: View, { endedTerm, offeredTerm, wasMember }: Learned): Route {
+/** An ordinary message of the leader of `term`. */
+export interface LeaderMessage {
+  readonly term: number;
+  readonly isOffer: boolean;
+  /** Whether the leader has committed entries after those that it has sent. */
+  readonly hasMore: boolean;
+}
+
+/**
+ * `view` is from before Raft has handled the message. A leader writes only to members, so a node that is none is being added,
+ * unless the message is late. A node that is catching up may yet pass an old removal.
+ */
+export function learn(learned: Learned, view: View, { hasMore, isOffer, term }: LeaderMessage): Learned {
+  if (term < view.term) return learned;
+  return {
+    offeredTerm: isOffer ? term : learned.offeredTerm,
+    endedTerm: learned.endedTerm,
+    rejoinTicks: hasMore || !view.members.includes(view.id) ? view.electionTick : 0,
+  };
+}
+
+export function routeOf(view: View, { endedTerm, offeredTerm, rejoinTicks }: Learned): Route {
   if (view.isLeader) return "Local";
   // The leader would ignore a node that is not a member, which could then not tell that its request has no effect.
-  if (!view.members.includes(view.id)) return wasMember ? "Removed" : "Wait";
+  if (!view.members.includes(view.id)) return view.wasMember && rejoinTicks === 0 ? "Removed" : "Wait";
   if (O.isNone(view.lead) || view.term === endedTerm) return "Wait";
   return view.term === offeredTerm ? view.lead.value : "Unsupported"; // FWD-8
 }

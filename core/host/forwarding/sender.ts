@@ -20,7 +20,7 @@ import {
   type ReadBatchResponse,
 } from "./protocol.ts";
 import * as repeat from "./repeat.ts";
-import { isRefusal, type Learned, routeOf } from "./route.ts";
+import { isRefusal, type LeaderMessage, learn, type Learned, routeOf } from "./route.ts";
 import type { View } from "./view.ts";
 import { countUncertain, seenResults, startWatch, type Watch, withResults } from "./watch.ts";
 
@@ -64,8 +64,8 @@ export type SenderInput =
   | { readonly type: "Appended"; readonly batch: Omit<Appended, "settled"> }
   /** No request of a batch waits any longer. */
   | { readonly type: "Abandon"; readonly ticket: Ticket }
-  /** The leader of the node's current term has offered forwarding. */
-  | { readonly type: "Offer"; readonly view: View }
+  /** Raft is about to handle a message of a leader. */
+  | { readonly type: "Heard"; readonly view: View; readonly message: LeaderMessage }
   | { readonly type: "Response"; readonly view: View; readonly response: BatchResponse }
   /** The view may have changed. `results` has the entries that were applied since the last such input. */
   | { readonly type: "Advance"; readonly view: View; readonly results: Results }
@@ -74,7 +74,7 @@ export type SenderInput =
 /** Why a request has had no effect, and never will. */
 export type Refusal = "Unsupported" | "Removed" | "Overloaded";
 /** Why the outcome of a command is unknown. */
-export type Doubt = "InSnapshot" | "AnswerLost";
+export type Doubt = "InSnapshot" | "AnswerLost" | "SentBeforeRemoval";
 
 export type SenderEffect =
   | { readonly type: "Send"; readonly message: BatchRequest }
@@ -100,7 +100,7 @@ export function newSender(id: string): SenderState {
     id,
     offeredTerm: 0,
     endedTerm: 0,
-    wasMember: false,
+    rejoinTicks: 0,
     lastNumber: 0,
     appended: Q.EMPTY,
     proposing: null,
@@ -120,8 +120,8 @@ export function stepSender(state: SenderState, input: SenderInput): SenderStep {
       return [withAppended(state, input.batch), []];
     case "Abandon":
       return [abandon(state, input.ticket), []];
-    case "Offer":
-      return [state.offeredTerm === input.view.term ? state : { ...state, offeredTerm: input.view.term }, []];
+    case "Heard":
+      return [{ ...state, ...learn(state, input.view, input.message) }, []];
     case "Response":
       return input.response.type === "ReadBatchResponse"
         ? receiveIndex(state, input.response)
@@ -223,9 +223,10 @@ function withAppended(state: SenderState, batch: Omit<Appended, "settled">): Sen
 
 // ---- Applied entries ----
 
-function advance(before: SenderState, view: View, results: Results): SenderStep {
-  const state = !before.wasMember && view.members.includes(view.id) ? { ...before, wasMember: true } : before;
-  const settled = andThen(settleAppended(state, view, results), (next) => settleUnanswered(next, view, results));
+function advance(state: SenderState, view: View, results: Results): SenderStep {
+  const appended = settleAppended(state, view, results);
+  const unanswered = andThen(appended, (next) => settleUnanswered(next, view, results));
+  const settled = routeOf(view, state) === "Removed" ? andThen(unanswered, doubtAll) : unanswered;
   return andThen(settled, (next) => returnStaleRead(next, view));
 }
 
@@ -258,6 +259,18 @@ function settleUnanswered(state: SenderState, { applied }: View, results: Result
   return andThen([state, doubt(ticket, countUncertain(watch, message, applied), "AnswerLost")], returnAll);
 }
 
+/** A removed node receives no more entries, so it will never learn the outcome of the commands that it has sent. */
+function doubtAll(state: SenderState): SenderStep {
+  const { appended, proposing } = state;
+  const effects = [
+    ...Q.toArray(appended).flatMap(({ count, settled, ticket }) =>
+      doubt(ticket, count, "SentBeforeRemoval").slice(settled)
+    ),
+    ...proposing === null ? [] : doubt(proposing.ticket, proposing.message.commands.length, "SentBeforeRemoval"),
+  ];
+  return [{ ...state, appended: Q.EMPTY, proposing: null }, effects];
+}
+
 /** Ends the first `count` commands of a batch with an unknown outcome. */
 function doubt(ticket: Ticket, count: number, why: Doubt): readonly SenderEffect[] {
   return Array.from({ length: count }, (_, position) => ({ type: "Settle", ticket, position, outcome: E.left(why) }));
@@ -284,7 +297,8 @@ function returnStaleRead(state: SenderState, view: View): SenderStep {
 // ---- Time ----
 
 function tick(before: SenderState, view: View): SenderStep {
-  const state = before.proposing === null ? { ...before, link: repeat.afterIdleTick(before.link) } : before;
+  const link = before.proposing === null ? repeat.afterIdleTick(before.link) : before.link;
+  const state: SenderState = { ...before, link, rejoinTicks: Math.max(before.rejoinTicks - 1, 0) };
   return andThen(repeatIfDue(state, view, "proposing"), (next) => repeatIfDue(next, view, "reading"));
 }
 

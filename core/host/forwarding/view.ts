@@ -10,6 +10,8 @@ export interface View {
   readonly isLeader: boolean;
   readonly lead: Option<NodeId>;
   readonly members: readonly NodeId[];
+  /** Whether any configuration that the node has applied or recovered has included it. */
+  readonly wasMember: boolean;
   /** The last entry in the machine. */
   readonly applied: EntryId;
   /** The last entry in the log. */
@@ -21,7 +23,7 @@ export interface View {
   readonly electionTick: number;
 }
 
-export function viewOf(node: Node, applied: EntryId, isWriting: boolean): View {
+export function viewOf(node: Node, applied: EntryId, wasMember: boolean, isWriting: boolean): View {
   const isLeader = node.role === "leader";
   return {
     id: node.id,
@@ -29,6 +31,7 @@ export function viewOf(node: Node, applied: EntryId, isWriting: boolean): View {
     isLeader,
     lead: node.lead,
     members: node.configuration.members,
+    wasMember,
     applied,
     last: node.log.last,
     isBusy: isLeader && (isWriting || O.isSome(node.own.transfer)),

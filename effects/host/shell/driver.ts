@@ -41,12 +41,14 @@ export class Driver {
   readonly #reports: Message[] = [];
   readonly #snapshots: Snapshots;
   readonly #catchUp: CatchUp;
+  #wasMember: boolean;
 
   constructor(node: Node, replica: Replica, settings: Settings, network: Network, warn: Warn) {
     this.node = node;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
+    this.#wasMember = settings.voters.includes(node.id) || isMember(node);
     this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
     this.#catchUp = new CatchUp(warn);
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
@@ -62,7 +64,7 @@ export class Driver {
   }
 
   get view(): View {
-    return viewOf(this.node, this.applied, this.writes.isWriting);
+    return viewOf(this.node, this.applied, this.#wasMember, this.writes.isWriting);
   }
 
   /** Like `give`, for a peer's message. */
@@ -114,7 +116,7 @@ export class Driver {
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
-    const data = isWanted ? this.replica.save() : this.#snapshots.saveIfDue(this.node, this.replica);
+    const data = isWanted ? this.replica.save() : this.#saveIfDue();
     if (data !== null) this.#takeSnapshot(data);
     this.isSnapshotWanted = false;
   }
@@ -124,6 +126,7 @@ export class Driver {
   #step(message: Message): Outbox {
     const [node, outbox] = this.#settings.step(this.node, message);
     this.node = node;
+    this.#wasMember ||= isMember(node);
     return outbox;
   }
 
@@ -183,6 +186,12 @@ export class Driver {
     this.#snapshots.applied(entry);
   }
 
+  #saveIfDue(): Bytes | null {
+    // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
+    const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);
+    return needsLog ? null : this.#snapshots.saveIfDue(this.node, this.replica);
+  }
+
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
   #takeSnapshot(data: Bytes): void {
     const snapshot: Snapshot = { ...this.applied, data };
@@ -192,4 +201,8 @@ export class Driver {
     this.give({ type: "SnapshotAvailable", ...snapshot });
     this.give(compact);
   }
+}
+
+function isMember({ configuration, id }: Node): boolean {
+  return configuration.members.includes(id);
 }

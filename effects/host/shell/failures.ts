@@ -32,10 +32,15 @@ export const FAILURES: Readonly<Record<Doubt | Refusal | "Replaced", Outcome<nev
     message:
       "The leader was replaced before it answered, and the command may be in the log. Read the state to learn the outcome.",
   }),
+  SentBeforeRemoval: E.left({
+    type: "Unknown",
+    message:
+      "This node has been removed, and the command may be in the log. Read the state at a member to learn the outcome.",
+  }),
   Unsupported: E.left({
     type: "NotLeader",
-    message:
-      "The leader runs without the option forward. Send the request to the leader, or give all nodes that option.",
+    message: "The leader runs without the option forward, or the network drops that field of its messages. " +
+      "Send the request to the leader, or give all nodes that option and carry all fields.",
   }),
   Removed: E.left({ type: "NotLeader", message: "This node has been removed. Send the request to a member." }),
   Overloaded: failure("Overloaded"),

@@ -17,9 +17,6 @@ import type { Settings, Warn } from "./settings.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 
-/** The messages from which a follower learns its leader. */
-const FROM_LEADER: ReadonlySet<PeerMessage["type"]> = new Set(["Append", "Heartbeat", "InstallSnapshot"]);
-
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
   | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean }
@@ -83,9 +80,7 @@ export class Network {
   #encode(message: PeerMessage | BatchMessage): unknown {
     if (isBatch(message)) return BATCH_MESSAGE.encode(message);
     const json = this.#codec.encode(message);
-    return this.#settings.forward && FROM_LEADER.has(message.type)
-      ? Object.assign(Object(json), { forward: true })
-      : json;
+    return this.#settings.forward && isFromLeader(message) ? Object.assign(Object(json), { forward: true }) : json;
   }
 
   /** Only the first invalid message is reported, so that a sender cannot flood the output. */
@@ -94,6 +89,11 @@ export class Network {
     this.#hasWarned = true;
     return null;
   }
+}
+
+/** Whether a follower learns its leader from this message. */
+export function isFromLeader({ type }: PeerMessage): boolean {
+  return type === "Append" || type === "Heartbeat" || type === "InstallSnapshot";
 }
 
 /** Names the type and the field. The decoder's own message would quote the value, which may be part of a command. */

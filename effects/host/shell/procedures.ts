@@ -57,7 +57,9 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
 
 export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
   const index = yield* confirmRead(driver, batch);
-  return E.isLeft(index) ? index : yield* stateAt(driver, index.right);
+  if (E.isLeft(index)) return index;
+  while (driver.applied.index < index.right) yield "read applied";
+  return E.right(driver.replica.state);
 }
 
 /** Returns an index that includes every command that was acknowledged before the batch closed. */
@@ -69,11 +71,6 @@ export function* confirmRead(driver: Driver, batch: Batch): Procedure<number> {
   while (!driver.answers.has(batch.ticket)) yield "read confirmed";
   const answer = driver.answers.get(batch.ticket);
   return answer?.type === "ReadReady" ? E.right(answer.index) : failure("NotLeader");
-}
-
-export function* stateAt(driver: Driver, index: number): Procedure<unknown> {
-  while (driver.applied.index < index) yield "read applied";
-  return E.right(driver.replica.state);
 }
 
 /** Copies the argument of `changeMembers`, which the caller may reuse before the procedure starts. */

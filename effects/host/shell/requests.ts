@@ -18,8 +18,6 @@ import type { Settings } from "./settings.ts";
 
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
-/** The share of its timeout after which a queued request has too little time left to be worth sending. */
-const LATE_SHARE = 0.8;
 
 /** The queues, in the order in which a turn visits them. New batches come last, so they overtake no waiting one. */
 const WAITS = [
@@ -47,8 +45,10 @@ export type Submit<A> = (options?: HostRequestOptions, encode?: () => Bytes) => 
 
 export interface Request {
   readonly data: Bytes;
-  /** The tick after which it is late. */
-  readonly lateAt: number;
+  readonly limits: Limits;
+  /** The value of `ticks` when it was made. */
+  readonly madeAt: number;
+  batch: Batch;
   /** Only the first call counts. */
   finish(outcome: Outcome<unknown>): void;
 }
@@ -61,8 +61,8 @@ export interface Batch {
   /** Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. */
   phase: "open" | "closed" | "submitted" | "confirming";
   wait: Wait;
-  /** Called when its last request has ended. */
-  onEnd: (() => void) | null;
+  /** Called when one of its requests has ended. */
+  onFinish: ((request: Request, outcome: Outcome<unknown>) => void) | null;
 }
 
 /** What the requests need from their host. */
@@ -77,6 +77,8 @@ interface RequestHost {
 const copyLeader = O.map((leader: HostLeader): HostLeader => ({ ...leader }));
 
 export class Requests {
+  /** The ticks since the start. */
+  ticks = 0;
   readonly #settings: Settings;
   readonly #host: RequestHost;
   readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
@@ -84,7 +86,6 @@ export class Requests {
   readonly #maxBatchBytes: number;
   #lastDeadline?: Deadline<Request>;
   #lastTicket = 0;
-  #ticks = 0;
   #count = 0;
   #bytes = 0;
   #isStopped = false;
@@ -103,14 +104,14 @@ export class Requests {
     return (options, encode) => {
       const admitted = this.#admit(options, encode);
       if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
-      if (batch === undefined || !hasRoom(batch, this.#maxBatchBytes - admitted.right.length)) {
+      if (batch === undefined || !this.#hasRoom(batch, admitted.right)) {
         batch = {
           ticket: this.newTicket(),
           requests: new Set(),
           bytes: 0,
           phase: "open",
           wait: "next turn",
-          onEnd: null,
+          onFinish: null,
         };
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
@@ -123,17 +124,20 @@ export class Requests {
     return ++this.#lastTicket;
   }
 
-  tick(): void {
-    this.#ticks++;
+  countWaiting(wait: Wait): number {
+    return this.#queues.get(wait)?.size ?? 0;
   }
 
-  /**
-   * Refuses the late requests of a batch, if others are queued behind it. Under a lasting overload, every request would
-   * otherwise leave just before its deadline, and none would succeed.
-   */
-  shedLate({ requests, wait }: Batch): void {
-    if (wait !== "proposals sendable" || this.#queues.get(wait)?.size === 1) return;
-    for (const request of requests) if (this.#ticks > request.lateAt) request.finish(failure("Overloaded"));
+  /** Fills the first batch of a queue from the later ones. Requests that have ended would otherwise leave gaps in a message. */
+  refill(first: Batch): void {
+    for (const later of this.#queues.get(first.wait)?.keys() ?? []) {
+      if (later === first) continue;
+      for (const request of later.requests) {
+        if (!this.#hasRoom(first, request.data)) return;
+        this.#leaveBatch(request);
+        this.#joinBatch(request, first);
+      }
+    }
   }
 
   /** Call once in each turn. */
@@ -182,7 +186,8 @@ export class Requests {
     const earlierFailure = this.#host.sendFailure();
     return this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
       const sendFailure = this.#host.sendFailure();
-      request.finish(E.left({ type, ...type === "Timeout" && sendFailure !== earlierFailure && sendFailure }));
+      const hasCause = type === "Timeout" && sendFailure !== earlierFailure;
+      request.finish(E.left(hasCause ? { type, ...sendFailure } : { type }));
       this.#host.requestTurn(); // another batch may have waited for this one
     });
   }
@@ -190,24 +195,38 @@ export class Requests {
   #wait<A>(batch: Batch, data: Bytes, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (outcome: Outcome<A>): void => {
-        if (!batch.requests.delete(request)) return;
-        if (batch.requests.size === 0) {
-          this.#queues.get(batch.wait)?.delete(batch);
-          batch.onEnd?.();
-        }
-        this.#count--;
-        this.#bytes -= data.length;
+        if (!request.batch.requests.has(request)) return;
+        this.#leaveBatch(request);
         deadline.remove(request);
-        resolve(this.#complete(outcome, batch.phase));
+        request.batch.onFinish?.(request, outcome);
+        resolve(this.#complete(outcome, request.batch.phase));
       };
-      const lateAt = this.#ticks + Math.ceil(LATE_SHARE * deadline.limits.timeoutMs / this.#settings.tickMs);
-      const request: Request = { data, lateAt, finish };
+      const request: Request = { data, limits: deadline.limits, madeAt: this.ticks, batch, finish };
       deadline.add(request);
-      batch.requests.add(request);
-      batch.bytes += data.length;
-      this.#count++;
-      this.#bytes += data.length;
+      this.#joinBatch(request, batch);
     });
+  }
+
+  /** A batch whose requests have all ended has no procedure any more. */
+  #hasRoom({ bytes, phase, requests: { size } }: Batch, data: Bytes): boolean {
+    return phase === "open" && size > 0 && size < MAX_BATCH_REQUESTS && bytes + data.length <= this.#maxBatchBytes;
+  }
+
+  #joinBatch(request: Request, batch: Batch): void {
+    request.batch = batch;
+    batch.requests.add(request);
+    batch.bytes += request.data.length;
+    this.#count++;
+    this.#bytes += request.data.length;
+  }
+
+  #leaveBatch(request: Request): void {
+    const { batch, data } = request;
+    batch.requests.delete(request);
+    batch.bytes -= data.length;
+    this.#count--;
+    this.#bytes -= data.length;
+    if (batch.requests.size === 0) this.#queues.get(batch.wait)?.delete(batch);
   }
 
   #complete<A>(outcome: Outcome<A>, phase: Batch["phase"]): E.Either<HostFailure, A> {
@@ -217,11 +236,6 @@ export class Requests {
     const leader = copyLeader(this.#host.leader());
     return E.left({ type, mayTakeEffect, leader, message: MESSAGES[type], ...details });
   }
-}
-
-/** A batch whose requests have all ended has no procedure any more. */
-function hasRoom({ bytes, phase, requests: { size } }: Batch, maxBytes: number): boolean {
-  return phase === "open" && size > 0 && size < MAX_BATCH_REQUESTS && bytes <= maxBytes;
 }
 
 export function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {

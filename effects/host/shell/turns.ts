@@ -14,7 +14,7 @@ import type { HostLeader } from "./api.ts";
 import { Driver } from "./driver.ts";
 import { ForwardingLeader } from "./forwarding/leader.ts";
 import { ForwardingSender } from "./forwarding/sender.ts";
-import { Network, type Received } from "./network.ts";
+import { isFromLeader, Network, type Received } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import { Requests } from "./requests.ts";
 import type { Settings, Warn } from "./settings.ts";
@@ -62,7 +62,7 @@ export class Turns {
     });
     const parts = [this.driver, this.requests, this.#network] as const;
     this.forwarding = settings.forward
-      ? { sender: new ForwardingSender(...parts), leader: new ForwardingLeader(...parts) }
+      ? { sender: new ForwardingSender(...parts, settings), leader: new ForwardingLeader(...parts) }
       : null;
     this.driver.carryOut(outbox);
     this.#cancelTick = this.#scheduleTick();
@@ -130,7 +130,7 @@ export class Turns {
     switch (input.type) {
       case "Tick":
         this.driver.tick();
-        this.requests.tick();
+        this.requests.ticks++;
         return this.forwarding?.sender.tick();
       case "Message":
         return this.#handleMessage(input.message, input.isOffer);
@@ -146,11 +146,9 @@ export class Turns {
   #handleMessage(message: PeerMessage, isOffer: boolean): void {
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
+    if (isFromLeader(message)) this.forwarding?.sender.hear(message, isOffer);
     const [first] = this.driver.receive(message);
     if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
-    if (isOffer && message.term === this.driver.node.term) {
-      this.forwarding?.sender.give({ type: "Offer", view: this.driver.view });
-    }
   }
 
   /** A host that has restarted without the option may still receive batches, and ignores them. */

@@ -12,14 +12,16 @@ import {
   type SenderState,
   stepSender,
 } from "../../../../core/host/forwarding/sender.ts";
-import { isRefusal, routeOf } from "../../../../core/host/forwarding/route.ts";
-import type { Ticket } from "../../../../core/message.ts";
+import { routeOf } from "../../../../core/host/forwarding/route.ts";
+import type { PeerMessage, Ticket } from "../../../../core/message.ts";
 import { randomName, systemRandom } from "../../../runtime/random/random.ts";
 import type { Driver } from "../driver.ts";
 import { FAILURES } from "../failures.ts";
 import type { Network } from "../network.ts";
-import { append, read, stateAt } from "../procedures.ts";
+import { append, read } from "../procedures.ts";
 import { type Batch, finishAll, type Procedure, type Request, type Requests } from "../requests.ts";
+import type { Settings } from "../settings.ts";
+import { Shedder } from "./shedder.ts";
 
 /** A batch that the reducer has been given. */
 interface Submission {
@@ -36,10 +38,10 @@ export class ForwardingSender {
   readonly #submissions = new Map<Ticket | undefined, Submission>();
   /** The id is not from the host's `random`, whose seed would give a restarted node the same one (FWD-4). */
   #state: SenderState = newSender(randomName(systemRandom, 12));
-  /** For how long batches of proposals have followed each other to one leader without a pause. */
-  #busyTicks = 0;
+  readonly #shedder: Shedder;
 
-  constructor(driver: Driver, requests: Requests, network: Network) {
+  constructor(driver: Driver, requests: Requests, network: Network, settings: Settings) {
+    this.#shedder = new Shedder(requests, settings);
     this.#driver = driver;
     this.#requests = requests;
     this.#network = network;
@@ -64,16 +66,22 @@ export class ForwardingSender {
         this.give({ type: "Read", view, ticket: batch.ticket });
         do yield "read forwarded"; while (this.#state.reading?.ticket === batch.ticket);
         this.#unregister(batch);
-        if (submission.readIndex !== undefined) return yield* stateAt(driver, submission.readIndex);
+        if (submission.readIndex !== undefined) return yield* this.#stateAt(submission.readIndex);
       } else {
         yield "reads sendable";
       }
     }
   }
 
+  /** Call before Raft handles a message of a leader. */
+  hear(message: PeerMessage, isOffer: boolean): void {
+    const hasMore = message.type === "Append" && message.commit > message.prev.index + message.entries.length;
+    this.give({ type: "Heard", view: this.#driver.view, message: { term: message.term, isOffer, hasMore } });
+  }
+
   tick(): void {
     const { view } = this.#driver;
-    this.#busyTicks = isProposing(this.#state, view) ? this.#busyTicks + 1 : 0;
+    this.#shedder.tick(isProposing(this.#state, view));
     this.give({ type: "Tick", view });
   }
 
@@ -96,8 +104,7 @@ export class ForwardingSender {
   #propose(batch: Batch): boolean {
     const { view } = this.#driver;
     if (!mayPropose(this.#state, view, batch.ticket)) return false;
-    const isRefused = isRefusal(routeOf(view, this.#state));
-    if (!isRefused && this.#busyTicks >= view.electionTick) this.#requests.shedLate(batch);
+    if (typeof routeOf(view, this.#state) === "number") this.#shedder.prepare(batch);
     if (batch.requests.size === 0) return true;
     batch.phase = "submitted";
     const commands = this.#register(batch).requests.map(({ data }) => data);
@@ -105,10 +112,20 @@ export class ForwardingSender {
     return true;
   }
 
+  *#stateAt(index: number): Procedure<unknown> {
+    while (this.#driver.applied.index < index) {
+      if (routeOf(this.#driver.view, this.#state) === "Removed") return FAILURES.Removed;
+      yield "read applied";
+    }
+    return E.right(this.#driver.replica.state);
+  }
+
   #register(batch: Batch): Submission {
     const submission: Submission = { batch, requests: [...batch.requests] };
     this.#submissions.set(batch.ticket, submission);
-    batch.onEnd = () => {
+    batch.onFinish = (request, outcome) => {
+      if (batch.phase === "submitted") this.#shedder.count(request, outcome);
+      if (batch.requests.size > 0) return;
       this.#unregister(batch);
       this.give({ type: "Abandon", ticket: batch.ticket });
     };
@@ -117,7 +134,7 @@ export class ForwardingSender {
 
   #unregister(batch: Batch): void {
     this.#submissions.delete(batch.ticket);
-    batch.onEnd = null;
+    batch.onFinish = null;
   }
 
   #execute(effect: SenderEffect): void {

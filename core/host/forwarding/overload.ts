@@ -1,0 +1,77 @@
+// Which queued commands an overloaded sender refuses. If it gets more than it can forward, its queue grows until every command
+// leaves just before its caller gives up. The cluster then applies commands, but no call succeeds. Such a command is *wasted*.
+//
+// A *round* lasts from one forwarded batch to the next. The sender learns from the rounds with waste how much time a command
+// needs, and how long signals last. Until then it refuses only commands that have nearly reached their timeout, so a burst
+// that can complete does.
+
+/** The share of its timeout after which a command is late, once the sender has been busy for an election timeout. */
+const LATE_SHARE = 0.8;
+/** One caller who cancels affects fewer rounds than this, because only a few batches are in flight. */
+const ABORTED_ROUNDS = 5;
+
+export interface Overload {
+  /** For how long batches have followed each other to one leader without a pause. */
+  readonly busyTicks: number;
+  /** The ticks since a command was wasted or refused. */
+  readonly calmTicks: number;
+  /** A command with fewer ticks left is late. Each round with waste adds one. */
+  readonly margin: number;
+  /** The consecutive rounds in which signals have wasted most of their commands. */
+  readonly abortedRounds: number;
+  /** The age at which signals abort, in ticks. A signal does not reveal its deadline. */
+  readonly signalTicks: number;
+}
+
+/** How the commands that were sent have ended during one round. */
+export interface Round {
+  readonly timedOut: number;
+  readonly aborted: number;
+  /** The highest age of an aborted command, in ticks. */
+  readonly abortedAge: number;
+  readonly succeededWithSignal: number;
+}
+
+/** A queued command. Its times are in ticks. */
+export interface Queued {
+  readonly age: number;
+  readonly timeout: number;
+  readonly hasSignal: boolean;
+}
+
+export const NO_OVERLOAD: Overload = { busyTicks: 0, calmTicks: 0, margin: 0, abortedRounds: 0, signalTicks: Infinity };
+export const NEW_ROUND: Round = { timedOut: 0, aborted: 0, abortedAge: 0, succeededWithSignal: 0 };
+
+export function isLate(overload: Overload, { age, hasSignal, timeout }: Queued, electionTick: number): boolean {
+  const { busyTicks, margin, signalTicks } = overload;
+  if (busyTicks >= electionTick && age > Math.ceil(LATE_SHARE * timeout)) return true;
+  const ticksLeft = Math.min(timeout, hasSignal ? signalTicks : Infinity) - age;
+  return margin > 0 && ticksLeft < margin;
+}
+
+/** Call for a round at whose end several batches are queued. Waste without a queue is not caused by overload. */
+export function afterRound(before: Overload, round: Round): Overload {
+  const { aborted, abortedAge, succeededWithSignal, timedOut } = round;
+  if (aborted + succeededWithSignal + timedOut === 0) return before;
+  const abortedRounds = aborted > 2 * succeededWithSignal ? before.abortedRounds + 1 : 0;
+  // Once their age is known, one round is enough to show that the margin is still too small.
+  const doSignalsExpire = abortedRounds >= (before.signalTicks === Infinity ? ABORTED_ROUNDS : 1);
+  return {
+    ...before,
+    abortedRounds,
+    calmTicks: timedOut + abortedRounds > 0 ? 0 : before.calmTicks,
+    margin: timedOut > 0 || doSignalsExpire ? before.margin + 1 : before.margin,
+    signalTicks: doSignalsExpire ? abortedAge : before.signalTicks,
+  };
+}
+
+export function afterRefusal(overload: Overload): Overload {
+  return { ...overload, calmTicks: 0 };
+}
+
+/** What was learned is forgotten when the overload has ended, so that it cannot affect a later burst. */
+export function afterTick(before: Overload, isBusy: boolean, electionTick: number): Overload {
+  if (!isBusy) return NO_OVERLOAD;
+  const kept = before.calmTicks < electionTick ? before : NO_OVERLOAD;
+  return { ...kept, busyTicks: before.busyTicks + 1, calmTicks: kept.calmTicks + 1 };
+}

@@ -1,0 +1,65 @@
+// The option `forward` of `startHost` under overload and loss.
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
+import { isFullRun, times } from "../support/times.ts";
+import { distantCluster, latencyUnderLoss, signalAfter, SMALL_BATCHES, underOverload } from "./forwarding_load.ts";
+
+landingTest("forward: an overloaded follower completes its capacity, and wastes no commands", async () => {
+  for (const limit of ["timeout", "signal"] as const) {
+    for (const factor of [1.5, 3]) {
+      for (const ms of isFullRun ? [500, 550, 700, 1_000, 2_000, 5_000] : [500]) {
+        const { succeeded, wasted } = await underOverload(factor, ms, limit);
+        assertGreater(succeeded, 0.9, `${factor} times the capacity, with a ${limit} of ${ms} ms`);
+        assertLess(wasted, 0.05);
+      }
+    }
+  }
+});
+
+Deno.test("forward: a burst that barely fits its timeout completes", async () => {
+  await using cluster = await distantCluster(SMALL_BATCHES);
+  const burst = Array.from({ length: 80 }, () => cluster.host(2).propose("a", { timeoutMs: 500 }));
+  assertEquals((await cluster.until(Promise.all(burst))).filter(E.isLeft), []);
+});
+
+Deno.test("forward: callers who give up early shed no other commands", async () => {
+  await using cluster = await distantCluster(SMALL_BATCHES);
+  const shared = signalAfter(cluster, 330);
+  const patient = [];
+  for (let i = 0; i < 100; i++) cluster.host(2).propose("a", shared);
+  for (let i = 0; i < 100; i++) {
+    const inFlightAt = 400 + 10 * i;
+    cluster.host(2).propose("a", i % 2 === 0 ? signalAfter(cluster, inFlightAt) : { timeoutMs: inFlightAt });
+    patient.push(cluster.host(2).propose("a", signalAfter(cluster, 3_000)));
+  }
+  assertEquals((await cluster.until(Promise.all(patient))).filter(E.isLeft), []);
+});
+
+landingTest("forward: an overload with short signals sheds nothing from a later burst", async () => {
+  await using cluster = await distantCluster(SMALL_BATCHES);
+  for (let ms = 0; ms < 3_500; ms += 10) {
+    for (let i = 0; i < (ms < 2_000 ? 6 : 1); i++) cluster.host(2).propose("a", signalAfter(cluster, 500));
+    await cluster.clock.advance(10);
+  }
+  const burst = Array.from({ length: 300 }, () => cluster.host(2).propose("a", signalAfter(cluster, 3_000)));
+  assertEquals((await cluster.until(Promise.all(burst))).filter(E.isLeft), []);
+});
+
+landingTest("forward: a lost batch costs a few round trips", async () => {
+  const { p90, p99 } = await latencyUnderLoss(times(300, 20));
+  assertLess(p90, 300);
+  assertLess(p99, 600);
+});
+
+landingTest("forward: batches of mixed sizes get no copies on a slow link that loses nothing", async () => {
+  for (const bytesPerMs of [125, 300, 600, 2_000]) {
+    await using cluster = await distantCluster();
+    cluster.delaysOf = (message) => [25 + (message.from === 2 ? JSON.stringify(message).length / bytesPerMs : 0)];
+    for (let i = 0; i < 30; i++) {
+      right(await cluster.until(cluster.host(2).propose("x".repeat(100_000 * cluster.random.next() ** 3))));
+    }
+    assertEquals(cluster.sent.filter(({ type }) => type === "ProposeBatch").length, 30);
+  }
+});
