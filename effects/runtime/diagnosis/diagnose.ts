@@ -362,8 +362,9 @@ function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs,
     const nodes = sorted(parts.flatMap(({ cause }) => nodesOf(cause)));
     return parts.map((part) => [part, `Crashed ${nodes}`] as const);
   }));
-  const groups = [...groupBy(facts, (one) => crashSubjects.get(one) ?? subjectOf(one.cause)).values()]
+  const bySubject = [...groupBy(facts, (one) => crashSubjects.get(one) ?? subjectOf(one.cause)).values()]
     .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
+  const groups = joinInterleavedCrashes(bySubject);
   // Faults of several links are one incident only if they coincide, as in a partition.
   const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause, parts }));
   // A link that failed after another, or recovered long before it, had an outage of its own.
@@ -385,6 +386,27 @@ function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs,
     const episodes = episodesOf({ ...span, cause }, parts, timeoutMs);
     return { ...span, cause, activeMs: coveredMs({ ...span, to: end }, active), episodes, parts };
   });
+}
+
+/** A series of crashes includes every other crash of its nodes within its time, or its count would be too low. */
+function joinInterleavedCrashes(groups: readonly (readonly TimedCause[])[]): readonly (readonly TimedCause[])[] {
+  const includes = (series: readonly TimedCause[], others: readonly TimedCause[]): boolean => {
+    const { from, to } = enclosingSpan(series);
+    const nodes = series.flatMap(({ cause }) => nodesOf(cause));
+    return others.some((one) => one.to > from && one.from < to && nodesOf(one.cause).some((id) => nodes.includes(id)));
+  };
+  const joined: (readonly TimedCause[])[] = [];
+  const add = (group: readonly TimedCause[]): void => {
+    const i = group[0].cause.type !== "Crashed"
+      ? -1
+      : joined.findIndex((other) =>
+        other[0].cause.type === "Crashed" && (includes(group, other) || includes(other, group))
+      );
+    if (i < 0) joined.push(group);
+    else add([...joined.splice(i, 1)[0], ...group].sort((a, b) => a.from - b.from));
+  };
+  groups.forEach(add);
+  return joined;
 }
 
 /** Joins short outages of one link or process that keep recurring. On their own, most would be too small to report. */
