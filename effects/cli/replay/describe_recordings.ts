@@ -19,6 +19,11 @@ export interface DetailedReplayResult extends ReplayResult {
   readonly wrong: readonly WrongStep[];
 }
 
+export const NOT_SHUT_DOWN = "the file is intact, but shows no graceful shutdown";
+
+/** A recorder writes in batches, so even an intact file may end before its node did. */
+export const MAY_LACK_STEPS = "The last steps may be missing.";
+
 /** Only the latest unfinished runs are listed. */
 const MAX_LISTED = 5;
 
@@ -50,12 +55,12 @@ function describeGaps({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: rea
   const crashed = cut - unknown.length;
   if (crashed > 0) {
     lines.push(
-      `  ${many(crashed, "run")} without an end record: the node crashed and restarted; nothing is missing`,
+      `  ${many(crashed, "run")} without an end record: ${NOT_SHUT_DOWN}. ${MAY_LACK_STEPS}`,
     );
   }
   if (unknown.length > 0) {
     const why = "the node crashed or is still running, or a file is truncated";
-    lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}`);
+    lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}. ${MAY_LACK_STEPS}`);
   }
   if (unknown.length > MAX_LISTED) {
     lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier run")}; --json lists all of them`);

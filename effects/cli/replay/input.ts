@@ -11,7 +11,7 @@ import { describeJoining } from "../../replay/message_log/report/report.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
-import { Disagreement, type PlacedRecord, type Records } from "../../replay/recording/record.ts";
+import { Disagreement, type PlacedRecord } from "../../replay/recording/record.ts";
 import { type Reducer, type Run, RunCollector } from "../../replay/recording/run.ts";
 import { buildTimeline, buildTimelines, hasInferredStates } from "../../replay/timeline/build_timeline.ts";
 import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.ts";
@@ -20,6 +20,7 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
+import { MAY_LACK_STEPS, NOT_SHUT_DOWN } from "./describe_recordings.ts";
 import { heapGuard, maxLineChars } from "./heap_limit.ts";
 import { describeSkipped } from "./verdict.ts";
 
@@ -87,11 +88,13 @@ export class CommandInput {
   readonly #output: Output;
   /** The positions at which unfinished runs stop. */
   readonly #unfinished = new Set<string>();
+  /** False if the node's next run has confirmed the length of each such file. */
+  #mayBeTruncated = false;
   #hasWarned = false;
 
   constructor(found: readonly FoundRecording[], recordings: readonly OpenRecording[], output: Output) {
     this.found = found;
-    this.recordings = recordings.map((one) => ({ ...one, records: (count) => this.#watch(one.records(count)) }));
+    this.recordings = recordings.map((one) => ({ ...one, records: (count) => this.#watch(one, count) }));
     this.#output = output;
   }
 
@@ -138,9 +141,12 @@ export class CommandInput {
     if (this.#hasWarned || places.length === 0) return;
     this.#hasWarned = true;
     const more = places.length > MAX_PLACES ? ` and ${many(places.length - MAX_PLACES, "place")} before` : "";
+    const why = [this, ...others].some((input) => input.#mayBeTruncated)
+      ? "the node crashed or is still running, or the file is truncated"
+      : NOT_SHUT_DOWN;
     this.#output.err(
       `note: a run has no end record, and was read up to ${places.slice(-MAX_PLACES).join(", ")}${more}: ` +
-        "the node crashed or is still running, or the file is truncated.",
+        `${why}. ${MAY_LACK_STEPS}`,
     );
   }
 
@@ -151,10 +157,14 @@ export class CommandInput {
     );
   }
 
-  async *#watch(records: Records): AsyncGenerator<readonly PlacedRecord[]> {
-    for await (const some of records) {
+  async *#watch(recording: OpenRecording, count?: ReadCount): AsyncGenerator<readonly PlacedRecord[]> {
+    // Message logs and etcd's runs have no end records. Their readers mark every run as whole.
+    const isTranslated = recording.story !== undefined || hasInferredStates(recording);
+    for await (const some of recording.records(count)) {
       for (const { place, record } of some) {
-        if (record.type === "Cut" && record.whole !== true) this.#unfinished.add(describePlace(place));
+        if (record.type !== "Cut" || (record.whole && isTranslated)) continue;
+        this.#unfinished.add(describePlace(place));
+        this.#mayBeTruncated ||= record.whole !== true;
       }
       yield some;
     }

@@ -212,7 +212,10 @@ for (const [how, save] of Object.entries(ENCODINGS)) {
         await Deno.writeFile(path, await save(await Deno.readTextFile(path)));
         const after = await run("explain", path);
         // Blank lines shift line numbers.
-        assertEquals(JSON.stringify(after).replace(/line \d+/gi, ""), JSON.stringify(before).replace(/line \d+/gi, ""));
+        assertEquals(
+          JSON.stringify(after).replace(/(line |jsonl:)\d+/gi, ""),
+          JSON.stringify(before).replace(/(line |jsonl:)\d+/gi, ""),
+        );
       }
     });
   });

@@ -121,10 +121,12 @@ landingTest("a restart after a crash shows whether the previous segment is compl
     assertEquals([code, err], [0, ""]);
     assertStringIncludes(
       out,
-      "1 run without an end record: the node crashed and restarted; nothing is missing\n",
+      "1 run without an end record: the file is intact, but shows no graceful shutdown. The last steps may be missing.\n",
     );
     const text = `${folder}/crashed.jsonl`;
-    assertEquals((await run(exportRecording, [path], { out: text })).code, 0);
+    const exported = await run(exportRecording, [path], { out: text });
+    assertEquals(exported.code, 0);
+    assertStringIncludes(exported.err, "The last steps may be missing.");
     assertEquals((await run(replayRecordings, [text], {})).code, 0);
     await Deno.truncate(first, size - 1);
     for (const unfinished of [false, true]) {
