@@ -2,7 +2,16 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MachineEvent } from "../safety/violation.ts";
 import { type BugId, orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
-import { type History, type MessageOf, ofType, type Span, type Transit, until } from "./history.ts";
+import {
+  acknowledgedBy,
+  hasRealTerm,
+  type History,
+  type MessageOf,
+  ofType,
+  type Span,
+  type Transit,
+  until,
+} from "./history.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { causesOfKeptEntry, offsetSuspect } from "./lost_entries.ts";
 
@@ -66,11 +75,21 @@ export function causesOfRepeatedCommand(inquiry: Inquiry<"applied-again">): read
     Math.min(message.commit, message.type === "Append" ? message.prev.index + message.entries.length : Infinity) ===
       index - 1
   );
+  const lateAck = finalLateAck(history, node, { after: life.after, by: since.after });
   return [
+    suspectAt("old-ack-counted", lateAck, `node ${node} gets an acknowledgement for a term that it no longer leads`),
     suspectAt("stale-snapshot-installed", snapshot, `node ${node} gets an older snapshot`),
     suspectAt("commit-index-falls", lowering, `node ${node} gets a message that commits only up to index ${index - 1}`),
     suspect("apply-loop", true),
   ];
+}
+
+/** The last message that the node received in `span`, if it acknowledges an append of a term that the node had left. */
+function finalLateAck(history: History, node: NodeId, span: Span): Transit | undefined {
+  const received = history.receivedBy(node, span);
+  const last = received.at(-1);
+  if (last === undefined || !history.knows.hasExactArrivals || acknowledgedBy(last) === 0) return undefined;
+  return received.some(({ message }) => hasRealTerm(message) && message.term > last.term) ? last : undefined;
 }
 
 export function causesOfSkippedCommand(inquiry: Inquiry<"apply-skipped">): readonly Suspect[] {

@@ -64,7 +64,12 @@ export const BREACHES = {
   request: rule(8, "A proposal needs at least one entry. Build each with proposal or proposeConfChange."),
   readContext: rule(8, "The context of a ReadIndex must be unique, also across restarts."),
   fault: rule(9, "Stop a node after a Fault, because its disk or state machine contradicts it."),
-  restart: rule(10, "After a crash, call start with everything that is durable. Call bootstrap only for a new node."),
+  restart: rule(
+    10,
+    "A node must restart with everything that it has stored. With startHost, pass isNew to the storage only at a " +
+      "node's first start, and replace a node that has lost its storage by one with a new id. A handwritten host must call " +
+      "bootstrap only for a new node.",
+  ),
   restoreAtStart: rule(10, "If the stored snapshot is ahead of the state machine, restore it before you call start."),
   appliedIndex: rule(
     10,
