@@ -59,7 +59,7 @@ export function causeIds({ causes }: Diagnosis): readonly string[] {
 }
 
 /** These causes only point at another finding. Their text already says that they are not proven. */
-const POINTERS: readonly string[] = ["earlier-hint", "earlier-violation"];
+const POINTERS: readonly string[] = ["earlier-hint", "earlier-violation", "origin-unknown"];
 
 /** One line of text, for the field `cause` and after the label `Usual cause:`. */
 export function describeDiagnosis({ causes, isProven }: Diagnosis): string {

@@ -4,6 +4,7 @@
 import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Reducer } from "../recording/run.ts";
+import { checkEvents } from "./check/check_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import { NodeNames } from "./events/log_event.ts";
 import type { Note } from "./events/notes.ts";
@@ -21,9 +22,11 @@ import type { PreparedLog } from "./prepare/prepared_log.ts";
 import { prepareUnnumbered } from "./prepare/unnumbered.ts";
 import { type HooksFor, type ReplayedLog, replayFiles } from "./replay_files.ts";
 import type { LogReport } from "./report/report.ts";
-import { describeIgnoredTests } from "./report/test_notes.ts";
+import { describeIgnoredTests, describeInseparableTests, hasFinding } from "./report/test_notes.ts";
 import { markRuns } from "./runs/marked_runs.ts";
 import { runsOf } from "./runs/node_files.ts";
+import { findParallelTests } from "./runs/parallel_tests.ts";
+import { SeparateRecorders } from "./runs/separate_recorders.ts";
 import {
   describeMissingFiles,
   describeUnchecked,
@@ -116,18 +119,42 @@ function joinRecorded(
   unnumbered: UnnumberedLogs,
   hooks: JoinHooks,
 ): FileSets {
-  const { excerpts, ignored, logs } = markRuns(
-    combined(numbered.parsed.flatMap((file) => file.numbered ?? [])),
-    combined(unnumberedProcesses(unnumbered, numbered)),
-    numbered.spans,
-    hooks,
-  );
+  const { files: { describe }, spans } = numbered;
+  const processes = combined(numbered.parsed.flatMap((file) => file.numbered ?? []));
+  const marked = markRuns(processes, combined(unnumberedProcesses(unnumbered, numbered)), spans, hooks);
   const byLog = groupBy(files, ({ log }) => log.index);
-  const sets = joinLogs(logs, excerpts, hooks).map((set) => ({
-    ...set,
-    files: set.files.flatMap((index) => byLog.get(index) ?? []),
-  }));
-  return { sets, notes: describeIgnoredTests(ignored, numbered.files.describe) };
+  const join = ({ excerpts, logs }: ProcessLogs, notes: readonly Note[]): FileSets => ({
+    sets: joinLogs(logs, excerpts, hooks).map((set) => ({
+      ...set,
+      files: set.files.flatMap((index) => byLog.get(index) ?? []),
+    })),
+    notes,
+  });
+  const joinInSequence = (): FileSets => join(marked, describeIgnoredTests(marked.ignored, describe));
+  const parallel = findParallelTests(processes.logs, marked, spans);
+  if (parallel === null) return joinInSequence();
+
+  const separate = new SeparateRecorders(parallel, marked, spans, hooks);
+  const whole = parallel.areSeparable ? join(separate.withAllLines(), []) : joinInSequence();
+  // If lines may be attributed to the wrong test, a pass still counts, but a finding must hold without those lines.
+  const isExact = parallel.areSeparable && !parallel.hasStatements;
+  if (isExact || !whole.sets.some((set) => hasFindingOnTrial(set, unnumbered.names, hooks))) return whole;
+  return join(separate.withoutAmbiguousLines(), [describeInseparableTests(parallel, describe)]);
+}
+
+function hasFindingOnTrial(set: FileSet, names: NodeNames, { onMerged, step }: JoinHooks): boolean {
+  if (!set.files.some(hasNumbers)) return false;
+  const { groups } = checkEvents(prepareNumbered(set, names, false).log, {
+    step,
+    onEvent: regularly(() => onMerged(0)),
+  });
+  return groups.some(({ result }) => hasFinding(result));
+}
+
+/** Returns a function to call for each event, which calls `action` for some of them. */
+function regularly(action: () => void): () => void {
+  let events = 0;
+  return () => void (++events % EVENTS_PER_CALL === 0 && action());
 }
 
 function combined(parts: readonly ProcessLogs[]): ProcessLogs {
@@ -154,9 +181,8 @@ function* checkOnTrial(
   unnumbered: UnnumberedLogs,
   options: ReadLogOptions,
 ): Passes<LogReport["violations"]> {
-  let events = 0;
   const onProgress = (): void => options.onProgress?.(0);
-  const onEvent = (): void => void (++events % EVENTS_PER_CALL === 0 && onProgress());
+  const onEvent = regularly(onProgress);
   const hooksFor: HooksFor = () => ({ defersCauses: true, onEvent });
   const replayed = yield* checkLogs(numbered, unnumbered, hooksFor, { ...options, onProgress });
   return replayed.map(requireMessages).flatMap(({ report }) => report.violations);

@@ -4,6 +4,8 @@ import { REMEDIES } from "../../../effects/replay/message_log/report/describe_ga
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";
+import { numbered } from "../numbered/numbered_runs.ts";
+import { Processes } from "./processes.ts";
 import { ask, asMessages, firstTerm, send } from "./rpc_lines.ts";
 import { elect, goTest } from "./tinykv_lines.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -106,8 +108,18 @@ function cases(): readonly (readonly [advice: string, before: Lines, after: Line
     ]],
     ["every message that any node receives", MESSAGES.toSpliced(2, 1), MESSAGES],
     ["Pass the logs of all nodes together.", VOTER_LOGS, [...VOTER_LOGS, RECORDED, campaign]],
+    ["only within its own cluster", numberedRun(ALTERED_APPEND), numberedRun()],
     ["as it enters Step", ["raft: 1 became leader at term 6"], STORE],
   ];
+}
+
+const ALTERED_APPEND = '{"node":2,"message":{"type":"Append","from":1,"to":2,"term":1,"prev":{"index":7,"term":1},' +
+  '"entries":[{"index":9,"term":1,"data":"b"}],"commit":0}}\n';
+
+/** The numbered lines of a correct run, at whose end node 2 gets `more`. */
+function numberedRun(more: string = ""): Lines {
+  const { files } = new Processes().lead(1, "a");
+  return numbered(files.set("n2", files.get("n2") + more)).flat();
 }
 
 landingTest("following any advice of a partial check gives a full check", () => {

@@ -140,6 +140,10 @@ export const BUGS = {
     "An instance that the test has killed still sends. In a test with restarts, check rf.killed() after each wait.",
   "input-missing": "An earlier input of the sender is missing from the log.",
   "message-changed": "The message was changed after the reducer had produced it.",
+  "other-cluster":
+    "The message comes from an unrecorded process with the same node id, such as one of a second cluster. Give each cluster its own addresses or channel.",
+  "origin-unknown":
+    "It may follow from a message that no logged step has sent. The log cannot tell whether that message was altered, or came from elsewhere, such as a second cluster with the same ids.",
   "impossible-input": "An earlier message or state could not come from a correct node.",
 
   // The fields of TinyKV, whose steps can be traced.

@@ -42,6 +42,7 @@ export type GapKind =
   | "missingNode"
   | "linesEnded"
   | "missingInputs"
+  | "strayMessage"
   // What the saved form has lost.
   | "noHeader"
   | "noStepAfterHeader"

@@ -30,7 +30,7 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  const { hasLostSteps, hasObjection, omissions } = check;
+  const { hasLostSteps, hasObjection, nodesWithLostSteps, omissions, stray } = check;
   return {
     gap,
     violations,
@@ -44,6 +44,8 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
     omissions,
     hasObjection,
     hasLostSteps,
+    nodesWithLostSteps,
+    stray,
     jointRestartLine: check instanceof NativeCheck ? check.jointRestart.line : undefined,
     nodes,
   };

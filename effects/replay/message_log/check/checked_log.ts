@@ -11,7 +11,15 @@ import type { GroupOptions, GroupResult } from "./group_options.ts";
 export interface ParsedLog extends
   Pick<
     GroupOptions,
-    "describeLine" | "exactTerms" | "format" | "gap" | "hasLostNumbers" | "indexOffset" | "names" | "native"
+    | "describeLine"
+    | "exactTerms"
+    | "format"
+    | "gap"
+    | "hasLostNumbers"
+    | "indexOffset"
+    | "isNumbered"
+    | "names"
+    | "native"
   > {
   readonly name: string;
   readonly events: Events;

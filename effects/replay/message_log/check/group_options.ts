@@ -12,6 +12,7 @@ import type { Events, Hint, LogEvent, NodeNames } from "../events/log_event.ts";
 import type { LogStep } from "../fold/log_fold.ts";
 import type { DiskMode } from "../formats/native/log_line.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
+import type { StrayMessage } from "./stray_message.ts";
 
 /** Checking the messages of a group stops after this many violations. */
 export const MAX_VIOLATIONS = 100;
@@ -42,6 +43,8 @@ export interface GroupOptions extends ReplayHooks {
   readonly unfolded?: Events | undefined;
   /** Whether the files lack numbered lines, which may belong to this group. */
   readonly hasLostNumbers?: boolean;
+  /** Whether every file has numbered lines, so that no line between two others can be lost unnoticed. */
+  readonly isNumbered?: boolean;
   /** Set for a joined run with numbered lines. */
   readonly numbered?: NumberedRun | undefined;
   /** Whether a test may call handlers in the name of a leader that does not exist. */
@@ -101,6 +104,10 @@ export interface GroupResult {
   readonly hasObjection: boolean;
   /** Whether a run with numbered lines lacks steps, so that no hint may argue from a missing message. */
   readonly hasLostSteps: boolean;
+  /** The nodes of which a note says that their logs lack steps. */
+  readonly nodesWithLostSteps: readonly NodeId[];
+  /** In a recorded log, the first message that arrives although no logged step has sent it. */
+  readonly stray: StrayMessage | undefined;
   /** In a recorded log, the first line from which all nodes restart together with other states than they had. */
   readonly jointRestartLine?: number | undefined;
   /** The reducer's states after the last event. */

@@ -18,18 +18,38 @@ export class JointRestart {
     const { happened, line, node } = event;
     if (this.line !== undefined) return;
     if (happened.kind === "message") this.#stepped.add(node);
-    const from = this.#restarts.has(node) ? peerMessageOf(event)?.from : undefined;
-    if (from !== undefined && this.#stepped.has(from) && !this.#restarts.has(from)) this.#restarts.delete(node);
-    if (happened.kind !== "state" || happened.isRepeated || before === undefined || !this.#stepped.has(node)) return;
+    if (this.#hasRejoined(event)) this.#restarts.delete(node);
+    const isRestart = happened.kind === "state" && !happened.isRepeated && this.#stepped.has(node);
+    if (!isRestart || before === undefined) return;
     const hasOtherState = !mayHaveStored(before, happened.state);
     if (hasOtherState || !this.#restarts.has(node)) this.#restarts.set(node, { line, hasOtherState });
-    const { voters } = happened.state.configuration;
-    if (voters.some((id) => this.#stepped.has(id) && !this.#restarts.has(id))) return;
+    if (this.#haveAllRestarted(happened.state.configuration.voters)) this.line = this.#firstChangeOfMajority();
+  }
+
+  #hasKeptRunning(node: NodeId): boolean {
+    return this.#stepped.has(node) && !this.#restarts.has(node);
+  }
+
+  /** Whether a restarted node hears from one that has kept running, so that both are in the same run. */
+  #hasRejoined(event: LogEvent): boolean {
+    if (!this.#restarts.has(event.node)) return false;
+    const message = peerMessageOf(event);
+    return message !== null && this.#hasKeptRunning(message.from);
+  }
+
+  #haveAllRestarted(voters: readonly NodeId[]): boolean {
     // The log of one node says nothing about its peers.
-    if (this.#restarts.size === 1 && voters.length > 1) return;
-    // A node that has received nothing may look the same in both tests.
-    const changed = [...this.#restarts.values()].filter((one) => one.hasOtherState);
-    if (2 * changed.length > this.#restarts.size) this.line = Math.min(...changed.map((one) => one.line));
+    if (this.#restarts.size === 1 && voters.length > 1) return false;
+    return !voters.some((id) => this.#hasKeptRunning(id));
+  }
+
+  /**
+   * The line of the first restart with another state, if most restarts have one. A majority suffices, because a node
+   * that has received nothing may look the same in both tests.
+   */
+  #firstChangeOfMajority(): number | undefined {
+    const changed = [...this.#restarts.values()].filter(({ hasOtherState }) => hasOtherState);
+    return 2 * changed.length > this.#restarts.size ? Math.min(...changed.map(({ line }) => line)) : undefined;
   }
 }
 

@@ -4,6 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
+import { isFromPeer } from "../../common/message_origin.ts";
 import { hasObjection } from "../join/holes.ts";
 import { changesMembership } from "../../checks/safety/check_message.ts";
 import { ElectionReview } from "../../checks/safety/election_review.ts";
@@ -13,12 +14,14 @@ import type { FoundViolation } from "../../checks/safety/violation.ts";
 import { HostCheck } from "../fold/host_contract/host_check.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
-import { type GroupLeader, type GroupOptions, MAX_VIOLATIONS } from "./group_options.ts";
+import { type GroupLeader, type GroupOptions, type GroupViolation, MAX_VIOLATIONS } from "./group_options.ts";
 import { JointRestart } from "./joint_restart.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
 import type { LoggedState } from "../fold/log_fold.ts";
 import { LostSteps } from "../fold/host_contract/lost_steps.ts";
+import { describeStray } from "./describe_stray.ts";
+import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
 
 type NativeOptions = GroupOptions & { readonly native: NonNullable<GroupOptions["native"]> };
 
@@ -29,12 +32,15 @@ export class NativeCheck extends RuleCheck {
   readonly #reducerCheck: ReducerCheck;
   readonly #hostCheck: HostCheck | null;
   readonly #lostSteps: LostSteps | null;
+  readonly #unsent: UnsentMessages;
   /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
   readonly #elected: GroupLeader[] = [];
   readonly #stepped = new Set<NodeId>();
   #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
   /** In a joined run, the highest term in which the log of each node has lost steps. */
   readonly #lostStepTerms = new Map<NodeId, number>();
+  /** The nodes whose lost steps the report already accounts for. */
+  readonly #explained = new Set<NodeId>();
   /** The latest line with a message from such a step. */
   #unconfirmedLine = 0;
   readonly #electionReview = new ElectionReview();
@@ -45,6 +51,7 @@ export class NativeCheck extends RuleCheck {
     const { recordingEnds, survey } = surveyed;
     this.#native = native;
     this.#recordingEnds = recordingEnds;
+    this.#unsent = new UnsentMessages(events, options);
     this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
     this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined, this.#lostSteps) : null;
     this.#reducerCheck = new ReducerCheck({
@@ -52,6 +59,7 @@ export class NativeCheck extends RuleCheck {
       isComplete: () => this.evidence.assumptions.complete,
       receivers: survey.receivers,
       mayBeLost: (_, line) => line === this.#unconfirmedLine,
+      explain: ({ from }, line) => this.#explainDifference(from, line),
       sends: this.sends,
       report: (violation) => this.report(violation),
       // The replayed states of a recorded log are exact, unless it lacks lines.
@@ -80,6 +88,11 @@ export class NativeCheck extends RuleCheck {
     return !this.#native.isStartAssumed && !this.#reducerCheck.hasWrongStart;
   }
 
+  protected override report(violation: GroupViolation): void {
+    if (violation.facts.kind === "unsent-message") this.#unsent.addProven(violation.line);
+    super.report(violation);
+  }
+
   override finish(applied: readonly FoundViolation[]): void {
     const { violations } = this;
     if (this.#native.isJoined) this.#review();
@@ -95,10 +108,43 @@ export class NativeCheck extends RuleCheck {
       );
     }
     super.finish(applied);
+    this.#reportUnexplained();
+    if (this.#native.isRecorded) this.#traceStray();
+  }
+
+  #reportUnexplained(): void {
     if (this.#unexplained === null || this.#reducerCheck.hasWrongStart) return;
     const { line, message } = this.#unexplained;
     if (this.#reducerCheck.isUnsent(message)) this.report(unsentMessageViolation(message, line));
     this.violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** Shows the first stray message with the violation that it has caused, or else in a note. */
+  #traceStray(): void {
+    const { options: { describeLine, hasLostNumbers, isNumbered }, skippedRules, violations } = this;
+    const proven = this.#unsent.strayBehind(violations);
+    const stray = this.stray = proven ?? this.#unsent.firstUnexplained();
+    if (stray === undefined) return;
+    if (proven === undefined) this.omit(describeStray(stray, describeLine));
+    else {
+      const i = violations.findIndex(({ line }) => line >= stray.line);
+      if (i >= 0) violations[i] = withOriginal(violations[i], stray, describeLine);
+    }
+    if (!isNumbered || hasLostNumbers) return;
+    skippedRules.forEach((one, i) => skippedRules[i] = withStrayAsReason(one, stray));
+  }
+
+  /** Returns whether the report has a better explanation for an unsent message than omitted inputs. */
+  #explainDifference(sender: NodeId, line: number): boolean {
+    if (this.#unsent.addIfUnexplained(sender, line)) return true;
+    const mayBeExported = this.#native.isRecorded && this.#recordingEnds.has(sender) && this.#stepped.has(sender);
+    if (!mayBeExported || !this.#unsent.hasEnded(sender, line)) return false;
+    this.nodesWithLostSteps.push(sender);
+    this.omit(
+      `The recording of node ${sender} ends before it sends the message at ${this.options.describeLine(line)}. ` +
+        "A node that crashes or is still running may not have written its last steps.",
+    );
+    return true;
   }
 
   /** The order of concurrent events in a joined run is arbitrary, so a proof may be complete only at its end. */
@@ -141,8 +187,11 @@ export class NativeCheck extends RuleCheck {
     const steps = this.fold.take(event);
     for (const step of steps) {
       this.sends.add(step);
+      if (!this.#stepped.has(event.node)) this.#unsent.addFirstState(step.before);
       this.#stepped.add(event.node);
       this.#reducerCheck.stepped(step);
+      // A message of unknown origin may contradict a node whose host has made no mistake.
+      if (this.#unsent.hasUnexplained && isFromPeer(step.message) && hasObjection(step)) this.#hostCheck?.stop();
       this.#hostCheck?.stepped(step);
       const { configuration, id, role, term } = step.after;
       if (role === "leader" && step.before.role !== "leader") {
@@ -200,7 +249,9 @@ export class NativeCheck extends RuleCheck {
     if (this.#native.isJoined) {
       // Nodes that start from stored states together are covered by what the survey lets them inherit.
       const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
-      if (hasMore || isRepeated) this.#allowForLostSteps(id, term, line);
+      if (!hasMore && !isRepeated) return;
+      this.#allowForLostSteps(id, term, line);
+      this.#noteLostSteps(id, this.#unsent.explainByRestart(id) ?? line);
     } else if (before !== undefined && this.#recordingEnds.has(id) && this.evidence.assumptions.complete) {
       if (hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
     }
@@ -211,7 +262,12 @@ export class NativeCheck extends RuleCheck {
     this.#unconfirmedLine = event.line;
     if (message !== null) this.#lostSteps?.addSign(message.from, event.line);
     if (message === null || message.type.includes("PreVote")) return;
-    this.#allowForLostSteps(message.from, message.term, event.line);
+    const { from, term } = message;
+    this.#allowForLostSteps(from, term, event.line);
+    if (this.#explained.has(from)) return;
+    if (this.#hostCheck?.hasOldState || !this.#unsent.addIfUnexplained(from, event.line)) {
+      this.#noteLostSteps(from, event.line);
+    }
   }
 
   /** The steps that a killed process did not log may have held any vote or acknowledgement up to `term`. */
@@ -226,13 +282,19 @@ export class NativeCheck extends RuleCheck {
     if (earlier !== undefined && term <= earlier) return;
     this.#lostStepTerms.set(node, term);
     if (this.gap === null) this.evidence = this.survey.creditLostMessages(this.evidence, earlier ?? 0, term, node);
+  }
+
+  #noteLostSteps(node: NodeId, line: number): void {
+    if (this.#explained.has(node)) return;
+    this.#explained.add(node);
     // The report says where such steps are.
     if (
-      earlier !== undefined || this.options.hasLostNumbers ||
+      this.options.hasLostNumbers ||
       this.options.unfolded?.some((event) => event.node === node)
     ) return;
     // A host that steps old states forgets steps that its log has.
     if (this.#hostCheck?.hasOldState) return;
+    this.nodesWithLostSteps.push(node);
     this.omit(
       `The log of node ${node} lacks some steps, as ${this.options.describeLine(line)} is the first to show. ` +
         "They are assumed to be correct. To lose none when a process is killed, write each line before step returns. " +

@@ -130,6 +130,8 @@ export interface ReducerCheckOptions {
   readonly receivers: ReadonlySet<NodeId>;
   /** Whether the lost end of its sender's recording can explain a message. The replayed states then stay exact. */
   readonly mayBeLost?: (message: PeerMessage, line: number) => boolean;
+  /** Called for a difference that proves no violation. Returns true if the caller explains it, so that it needs no note. */
+  readonly explain: (message: PeerMessage, line: number) => boolean;
   readonly sends: LatestSends;
   readonly report: (violation: FoundViolation) => void;
   readonly note: (text: string) => void;
@@ -243,14 +245,14 @@ export class ReducerCheck {
   }
 
   #addDifference(logged: PeerMessage, sender: Node | undefined, line: number): void {
-    const { describeLine, isRecorded, note, receivers, report, sends } = this.#options;
+    const { describeLine, explain, isRecorded, note, receivers, report, sends } = this.#options;
     if (sender !== undefined && receivers.has(sender.id)) {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
       const isOpposite = !isRecorded && sent !== undefined && isOppositeAnswer(logged, sent.message);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
         report(unsentMessageViolation(logged, line, sent?.line));
-      } else if (!this.hasDifference || (isOpposite && !this.#hasNotedAnswer)) {
+      } else if (this.hasDifference ? isOpposite && !this.#hasNotedAnswer : !explain(logged, line)) {
         // The first difference is often harmless, and must not hide a wrong answer.
         const what = this.hasDifference
           ? "has the opposite of the reducer's answer"

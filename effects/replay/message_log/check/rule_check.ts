@@ -51,6 +51,8 @@ export abstract class RuleCheck implements GroupResult {
   readonly omissions: string[] = [];
   hasObjection = false;
   hasLostSteps: boolean;
+  readonly nodesWithLostSteps: NodeId[] = [];
+  stray: GroupResult["stray"];
   protected readonly options: GroupOptions;
   protected readonly survey: Survey;
   protected readonly majorities: Majorities;

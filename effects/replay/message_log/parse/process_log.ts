@@ -35,6 +35,8 @@ export interface ProcessLog {
 export interface MarkedRun {
   /** The names in its lines. */
   readonly tests: readonly string[];
+  /** Whether tests ran in parallel. The run then belongs to one of `tests`, of which the most likely comes first. */
+  readonly isParallel?: boolean;
 }
 
 export interface Recorder {

@@ -34,7 +34,7 @@ const MAY_BE_CREATED_AGAIN = "These files seem to have several runs, or the miss
 export function prepareNative(
   { files, holes = [], merged = null, uncheckedMessages = 0 }: FileSet,
   { placeOf, sections }: CombinedFiles,
-  known: Pick<ParsedLog, "gap" | "hasLostNumbers" | "names">,
+  known: Pick<ParsedLog, "gap" | "hasLostNumbers" | "isNumbered" | "names">,
 ): Omit<PreparedLog, "isRenumbered"> {
   const isJoined = merged !== null;
   const runs = merged?.runs ?? [];

@@ -18,6 +18,7 @@ export function prepareNumbered(set: FileSet, names: NodeNames, isApart: boolean
   const lacksStates = merged === null && (files.length > 1 || isExcerpt(leadingFile(files)));
   const prepared = prepareNative(set, merged === null ? combineNumbered(files) : combineRuns(merged), {
     names,
+    isNumbered: files.every(hasNumbers),
     gap: lacksStates ? { kind: "noStepAfterHeader" } : null,
     hasLostNumbers: isApart || files.some(({ numbered }) => numbered?.losses.length),
   });

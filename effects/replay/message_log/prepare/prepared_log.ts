@@ -53,7 +53,7 @@ export function placesIn(files: readonly ParsedFile[], placeOf: Places["placeOf"
   return { logs, fileNames, logOf, placeOf, locate, describePlace, describeLine };
 }
 
-/** The file whose reader speaks for a whole report. A file without messages does not show its format. */
+/** The file that determines the format of a report: the first with messages, because an empty file shows no format. */
 export function leadingFile(files: readonly ParsedFile[]): ParsedFile {
   return files.find(({ reader }) => reader.messages > 0) ?? files[0];
 }

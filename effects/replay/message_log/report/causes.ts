@@ -8,6 +8,7 @@ import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit }
 import { type Cause, diagnose } from "../../checks/diagnosis.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
+import type { StrayMessage } from "../check/stray_message.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
 import { isFaultOfMachine } from "./machine_faults.ts";
 import { FORMATS } from "../events/format_traits.ts";
@@ -69,8 +70,10 @@ function inContext(
 ): readonly Cause<null>[] {
   const { group: { result, test }, line, rule } = found;
   if (result.hostHints.length > 0) return [suspect("earlier-hint", true)];
+  const ofHosts = suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
+  if (log.isNumbered && result.stray !== undefined) return causesWithStray(result.stray, line, ofHosts);
   if (log.native?.isRecorded && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {
-    return suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
+    return [suspect("message-changed", result.stray?.original?.isLikely === true), ...ofHosts];
   }
   // The report prints such a hint above the violation.
   const hint = hints.find((one) =>
@@ -88,6 +91,18 @@ function inContext(
     ...suspects,
     suspect("killed-instance", isLab && (rule === "two-votes" || rule === "acked-entry-lost")),
   ];
+}
+
+/** The causes of the violation on `line`, in a run with a stray message whose numbers show that no input is missing. */
+function causesWithStray(stray: StrayMessage, line: number, others: readonly Suspect[]): readonly Suspect[] {
+  const { mayBeLost, original } = stray;
+  const unknown = suspect("origin-unknown", true);
+  if (mayBeLost) return line < stray.line ? others : [unknown, ...others];
+  // The check infers the nodes' first entries from all messages, so even a later one can mislead it.
+  if (line < stray.line) return [unknown, ...others];
+  const [changed, foreign] = [suspect("message-changed", true), suspect("other-cluster", true)];
+  // An altered message replaces its original, whereas that of another cluster arrives in addition.
+  return original === null ? [foreign, changed] : original.isLikely ? [changed, foreign] : [unknown];
 }
 
 /** The lines of events ascend, unless they were merged. */

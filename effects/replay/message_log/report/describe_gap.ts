@@ -105,6 +105,10 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
     ({ gap, nodes }) => `inputs of ${nodes} may be missing or out of order from line ${gap.line} on`,
     "Stop the nodes gracefully, so that their recordings are complete.",
   ],
+  strayMessage: [
+    ({ place }) => `no logged step sends the message at ${place}`,
+    "Check that the network delivers each message unchanged, and only within its own cluster.",
+  ],
   noHeader: ["the headers of recordLog are missing", ALL_FILES],
   noStepAfterHeader: ["no step directly follows a header of recordLog", ALL_FILES],
   unfolded: [({ place }) => `the state of the node on ${place} is unknown`, ALL_FILES],

@@ -5,6 +5,8 @@ import type { CheckedGroup, LogLines } from "../check/checked_log.ts";
 import type { Note } from "../events/notes.ts";
 import type { MergedFiles } from "../join/join_logs.ts";
 import type { IgnoredTestLine } from "../runs/marked_runs.ts";
+import type { ParallelTests } from "../runs/parallel_tests.ts";
+import type { MarkedRun } from "../parse/process_log.ts";
 
 const TEST_LINE = "`raftfold: test NAME`";
 
@@ -32,13 +34,24 @@ export function describeMarkedRuns(runs: MergedFiles["runs"], groups: readonly C
   if (count === 0 || new Set(runs.map(({ marked }) => marked)).size === 1) return [];
   const lines = groups.flatMap(({ events, result }) => hasFinding(result) ? events.get(0).line : []);
   const names = runs.filter(({ events }) => lines.some((line) => events.at(0)?.line === line))
-    .flatMap(({ marked }) => marked?.tests ?? []).map((name) => `"${name}"`);
+    .flatMap(({ marked }) => marked === undefined ? [] : quotedNames(marked));
   const more = names.length > MAX_NAMED_TESTS ? [`${names.length - MAX_NAMED_TESTS} more`] : [];
   const listed = listInWords([...names.slice(0, MAX_NAMED_TESTS), ...more]);
+  const division = runs.some(({ marked }) => marked?.isParallel)
+    ? `Tests overlap in this log, so the ids of their recorders divide it into ${many(runs.length, "run")}.`
+    : `${TEST_LINE} begins ${many(count, "run")} in this log.`;
   return [{
-    text: `${TEST_LINE} begins ${many(count, "run")} in this log. Each run is checked separately.` +
+    text: `${division} Each run is checked separately.` +
       (names.length === 0 ? "" : ` The findings are in the ${names.length === 1 ? "test" : "tests"} ${listed}.`),
   }];
+}
+
+/** If several tests had begun before a recorder wrote its first line, it may belong to any of them. */
+function quotedNames({ isParallel, tests }: MarkedRun): readonly string[] {
+  const names = tests.map((name) => `"${name}"`);
+  if (!isParallel || names.length < 2) return names;
+  const others = names.length > MAX_NAMED_TESTS ? "one that began earlier" : names.slice(1).join(" or ");
+  return [`${names[0]} (or ${others})`];
 }
 
 export function describeIgnoredTests(
@@ -57,6 +70,19 @@ export function describeIgnoredTests(
   return [{ text, namesFile: true }];
 }
 
-function hasFinding({ hasObjection, hostHints, violations }: CheckedGroup["result"]): boolean {
+/** Says why the tests of one output are checked only in part, and what to do about it. */
+export function describeInseparableTests(
+  { areSeparable, line }: ParallelTests,
+  describeLine: (line: number) => string,
+): Note {
+  const consequence = areSeparable
+    ? "The lines `raftfold: applied` name no recorder, so they are ignored. Run the tests one at a time"
+    : "Their lines conflict if taken for one run, so only what a single recorder shows of a single test is checked. " +
+      `Give each test its own line ${TEST_LINE} and one recordLog for all its nodes, or run the tests one at a time`;
+  const text = `Tests seem to run in parallel (${describeLine(line)}). ${consequence}, or write a file for each test.`;
+  return { text, isOmission: true, namesFile: true };
+}
+
+export function hasFinding({ hasObjection, hostHints, violations }: CheckedGroup["result"]): boolean {
   return violations.length + hostHints.length > 0 || hasObjection;
 }

@@ -4,6 +4,7 @@
 // run only if no node keeps running across it, and no message crosses it.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
@@ -11,6 +12,7 @@ import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
+import { isEqual } from "../fold/host_contract/recent_steps.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";
 import { LogFold } from "../fold/log_fold.ts";
 import type { TestLine, TestSpan, TestSpans } from "../parse/numbered/test_spans.ts";
@@ -34,6 +36,10 @@ export interface IgnoredTestLine extends TestLine {
 
 export interface MarkedRuns extends ProcessLogs {
   readonly ignored: readonly IgnoredTestLine[];
+  /** The tests' lines that begin no run with steps, in order. */
+  readonly spareLines: readonly number[];
+  /** The given logs in which a node restarts and then continues from before that restart, as if it ran twice at once. */
+  readonly interleaved: ReadonlySet<ProcessLog>;
 }
 
 /** Gives each log its run, and splits those that have steps of several. */
@@ -48,7 +54,7 @@ export function markRuns(
     logs: [...unnumbered.logs, ...numbered.logs],
     excerpts: [...unnumbered.excerpts, ...numbered.excerpts],
   };
-  if (spans.all.length === 0) return { ...whole, ignored: unordered };
+  if (spans.all.length === 0) return { ...whole, ignored: unordered, spareLines: [], interleaved: new Set() };
   const runs = new SpanRuns(spans, hooks);
   // A process without numbers stays whole. It has a place only if it shares a file with numbered lines.
   const spanOf = ({ recorder }: ProcessLog): TestSpan =>
@@ -67,7 +73,9 @@ export function markRuns(
   }
   const beginsRun = (span: TestSpan): boolean =>
     span.name !== null && testsWithSteps.has(span.key) && runs.runOf(span) !== runs.runOf(span.previous ?? span);
-  if (!spans.all.some(beginsRun)) return { ...whole, ignored };
+  const spare = spans.all.filter((span) => span.name !== null && !beginsRun(span));
+  const signs = { ignored, spareLines: spare.map(({ line }) => line), interleaved: runs.interleaved };
+  if (!spans.all.some(beginsRun)) return { ...whole, ...signs };
   const runAt = (line: number): MarkedRun => runs.runOf(spans.at(line));
   return {
     logs: [
@@ -75,7 +83,7 @@ export function markRuns(
       ...splitLogs(numbered.logs, runAt, hooks),
     ],
     excerpts: [...unnumbered.excerpts, ...numbered.excerpts.flatMap((one) => splitExcerpt(one, runAt))],
-    ignored,
+    ...signs,
   };
 }
 
@@ -88,6 +96,7 @@ interface Copies {
 /** Unites the spans that belong to one run. */
 class SpanRuns {
   readonly ignored: IgnoredTestLine[] = [];
+  readonly interleaved = new Set<ProcessLog>();
   readonly #sets: DisjointSets<TestSpan>;
   readonly #hooks: JoinHooks;
   readonly #keys = new MessageKeys();
@@ -101,10 +110,11 @@ class SpanRuns {
   }
 
   /** Folds a log to learn which nodes keep running, and what they send. */
-  take({ events }: ProcessLog, spanOf: (event: LogEvent) => TestSpan): void {
+  take(log: ProcessLog, spanOf: (event: LogEvent) => TestSpan): void {
     const fold = new LogFold("logged", this.#hooks.step);
     const latest = new Map<NodeId, TestSpan>();
-    events.forEach((event, i) => {
+    const beforeRestart = new Map<NodeId, Node>();
+    log.events.forEach((event, i) => {
       if (i % EVENTS_PER_CALL === 0) this.#hooks.onMerged(0);
       if (isStatement(event)) return;
       const { happened, node } = event;
@@ -114,6 +124,11 @@ class SpanRuns {
       // A recorder writes no state for a node that starts in the state that the log has already given it.
       if (earlier !== span && happened.kind === "message" && state !== undefined && !isJustStarted(state)) {
         this.#uniteBack(span, earlier, { kind: "running", node });
+      }
+      if (happened.kind === "state" && !happened.isRepeated && state !== undefined) {
+        const abandoned = beforeRestart.get(node);
+        if (isJustStarted(happened.state)) beforeRestart.set(node, state);
+        else if (abandoned !== undefined && isEqual(abandoned, happened.state)) this.interleaved.add(log);
       }
       latest.set(node, span);
       const messages = entryOf(this.#messages, span, () => new Map());

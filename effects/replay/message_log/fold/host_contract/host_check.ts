@@ -1,6 +1,6 @@
 // Names the rules of the contract that a host has broken, from a log with every input of its nodes.
 import type { Node } from "../../../../../core/node.ts";
-import { describeDiagnosis } from "../../../checks/diagnosis.ts";
+import { describeDiagnosis, type Diagnosis } from "../../../checks/diagnosis.ts";
 import type { Hint } from "../../events/log_event.ts";
 import { evidenceOf } from "../../events/notes.ts";
 import { Membership } from "./membership.ts";
@@ -79,7 +79,7 @@ export class HostCheck {
       const { mistake, quotes } = finding;
       const breach = breaches[i];
       if (breach === null || breaches.indexOf(breach) < i) return [];
-      const diagnosis = diagnoseMistake(mistake);
+      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseMistake(mistake);
       return [{
         kind: hintKindOf(breach),
         message: describeMistake(mistake),
@@ -89,6 +89,16 @@ export class HostCheck {
         finding,
       }];
     }).slice(0, MAX_HINTS);
+  }
+
+  /** If nothing else is wrong with a node that objects to a message, and the sender has no log, either may be at fault. */
+  #diagnoseFirst(mistake: Finding["mistake"]): Diagnosis {
+    const diagnosis = diagnoseMistake(mistake);
+    const peer = mistake.kind === "objection" ? mistake.peer : undefined;
+    if (peer === undefined || diagnosis.isProven || this.#recent.of(peer).length > 0) return diagnosis;
+    const text = `Without the log of node ${peer}, this check cannot tell whether the message was altered, or came ` +
+      "from a second cluster with the same ids.";
+    return { ...diagnosis, causes: [{ id: "origin-unknown", text }, ...diagnosis.causes] };
   }
 
   /** A host that ignores the node that `step` returns seems to restart after every step. */

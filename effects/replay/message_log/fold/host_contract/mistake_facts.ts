@@ -37,6 +37,8 @@ export interface MistakeFacts extends FailureFacts {
   "objection": Objection & {
     readonly input: Message["type"];
     readonly effect: "Fault" | "Refused";
+    /** Set if the input is a peer's message. */
+    readonly peer?: NodeId | undefined;
     readonly reason: FaultReason | RefusedReason;
   };
   "runs-after-fault": unknown;

@@ -4,6 +4,7 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Fault, Refused } from "../../../../../core/outbox.ts";
+import { isFromPeer } from "../../../common/message_origin.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
 
@@ -93,8 +94,9 @@ export class WrongReports implements Watcher {
     const lacksApplied = reason.type === "CompactBeyondApplied" && life.applied.line === 0;
     // The other watchers report what restarts and snapshots have done, and their hints come first.
     const past = { isAtStart: false, mayHaveRestarted: true, mayHaveOverwritten: false, mayHaveSnapshot: false };
+    const peer = isFromPeer(message) ? message.from : undefined;
     const facts = { node: before.id, input: message.type, effect: type, reason, type: reason.type, lacksApplied };
-    this.#findings.add({ kind: "objection", ...facts, ...past }, [line, "the input"]);
+    this.#findings.add({ kind: "objection", ...facts, ...past, peer }, [line, "the input"]);
   }
 
   #takePersisted(life: Life, id: NodeId, message: Persisted, line: number): void {
