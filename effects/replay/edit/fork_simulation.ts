@@ -282,10 +282,10 @@ class RecordedNetwork {
   }
 
   #take({ deliveries, node, number }: TimelineStep): void {
-    for (const { duplicates, fate, message, received, to } of deliveries) {
-      if (!isFromPeer(message) || fate === "unknown") continue;
+    for (const { duplicates, fate, isSuperseded, message, received, to } of deliveries) {
+      if (!isFromPeer(message) || (fate === "unknown" && !isSuperseded)) continue;
       const sent: RecordedSend = { at: number, received: received === null ? [] : [received, ...duplicates] };
-      pushTo(this.#sendsByLink, `${node} ${to}`, sent);
+      if (!isSuperseded) pushTo(this.#sendsByLink, `${node} ${to}`, sent);
       if (number > this.#at) pushTo(this.#expected, `${node} ${messageKey(message)}`, sent);
     }
   }

@@ -12,12 +12,13 @@ import type { SentDelivery } from "../timeline/index/steps.ts";
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
 export function whyNotReceived(
   timeline: Timeline,
-  { fate, ignored, sent, to }: SentDelivery,
+  { fate, ignored, isSuperseded, sent, to }: SentDelivery,
   recording: string = `the recording of node ${to}`,
 ): string {
   if (ignored !== undefined) {
     return `node ${to} ignored it in step ${ignored.step}, because ${whyIgnored(ignored)}`;
   }
+  if (isSuperseded) return "its host may have omitted it, because the next append followed at once";
   if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";
   return timeline.nodes.includes(to) ? `${recording} does not cover that time` : `${recording} is missing`;

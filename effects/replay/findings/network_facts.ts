@@ -257,13 +257,15 @@ function hasPromptMessage(link: Link, sentDuring: Span): boolean {
 }
 
 /** The links between recorded nodes. */
-function linksOf({ steps: { messages: { received, sent, to, waits } }, timeline }: RecordedCluster): readonly Link[] {
+function linksOf(
+  { steps: { messages: { received, sent, superseded, to, waits } }, timeline }: RecordedCluster,
+): readonly Link[] {
   const { columns: { at, node }, nodes } = timeline;
   const links = new Map<number, { from: NodeId; to: NodeId; sent: number[]; received: number[]; heard: number[] }>();
   const positions = new Map(nodes.map((id, i) => [id, i]));
   for (let i = 0; i < sent.length; i++) {
     const [from, receiver] = [node[sent[i] - 1], positions.get(to[i])];
-    if (receiver === undefined || receiver === from) continue;
+    if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
     const way = from * nodes.length + receiver;
     let link = links.get(way);
     if (link === undefined) links.set(way, link = { from: nodes[from], to: to[i], sent: [], received: [], heard: [] });

@@ -74,7 +74,7 @@ function evidenceIn(timeline: Timeline): TimelineEvidence {
     unappliedKib[number - 1] = unappliedKibOf(after);
     const waiting = new Set<unknown>();
     forEachSent(outbox, (message, waits) => waits && waiting.add(message));
-    for (const delivery of deliveries) {
+    for (const delivery of deliveries.filter(({ isSuperseded }) => !isSuperseded)) {
       sent.push(number);
       to.push(delivery.message.type === "Persisted" ? 0 : delivery.to);
       received.push(delivery.received ?? 0);

@@ -8,6 +8,7 @@ import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJ
 import { pushTo } from "../common/push_to.ts";
 import type { OrderedPlace } from "../recording/record.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
+import { supersededAppends } from "./superseded.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
 /** All steps in one order. */
@@ -291,6 +292,10 @@ class TrackMerger {
       arrived[way] = Math.max(arrived[way], message);
       if (waits) waited[way] = Math.max(waited[way], message);
     }
-    return { cause, late, fates: { received, sent, duplicates, bases } };
+    const superseded = new Uint8Array(count);
+    this.#tracks.forEach((track, t) => {
+      for (const i of supersededAppends(track)) superseded[bases[t] + i] = Number(received[bases[t] + i] === 0);
+    });
+    return { cause, late, fates: { received, sent, superseded, duplicates, bases } };
   }
 }

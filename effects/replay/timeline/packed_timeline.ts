@@ -231,16 +231,21 @@ class PackedStep implements TimelineStep {
   }
 
   get deliveries(): readonly Delivery[] {
-    const { ordered: { fates: { bases, duplicates: again, received: by }, late, local, track }, tracks } = this.#parts;
+    const { ordered: { fates: { bases, duplicates: again, received: by, superseded }, late, local, track }, tracks } =
+      this.#parts;
     const t = track[this.#position];
     let message = bases[t] + tracks[t].sendsBefore[local[this.#position]];
     const deliveries: Delivery[] = [];
     forEachSent(this.outbox, (sent) => {
       const received = by[message];
       const duplicates = again.get(message) ?? [];
+      const isSuperseded = superseded[message] === 1;
       message++;
       const to = "to" in sent ? sent.to : this.node;
       if (received === 0 && sent.type === "Persisted") return;
+      if (isSuperseded) {
+        return void deliveries.push({ message: sent, to, fate: "unknown", received: null, duplicates, isSuperseded });
+      }
       const ignored = this.#ignoredIn(received);
       deliveries.push(
         ignored === null
@@ -317,7 +322,7 @@ export function columnsOf(
 /** Builds the columns that diagnosis needs. */
 function evidenceOf(
   tracks: readonly Track[],
-  { fates: { bases, received, sent }, local, track }: StepOrder,
+  { fates: { bases, received, sent, superseded }, local, track }: StepOrder,
 ): TimelineEvidence {
   const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(track.length));
   for (let i = 0; i < track.length; i++) {
@@ -330,7 +335,7 @@ function evidenceOf(
     to.set(receivers.finish(), bases[t]);
     waits.set(waiting.finish(), bases[t]);
   });
-  return { from, unapplied, unappliedKib, messages: { sent, to, received, waits } };
+  return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
 }
 
 /** Marks the steps that sent a message known not to have been received. */
@@ -344,7 +349,7 @@ function markLost(
     for (let local = 0; local < track.length; local++) {
       const to = local + 1 < track.length ? track.sendsBefore.at(local + 1) : track.sends.length;
       for (let i = track.sendsBefore.at(local); i < to; i++) {
-        if (fates.received[fates.bases[t] + i] !== 0) continue;
+        if (fates.received[fates.bases[t] + i] !== 0 || fates.superseded[fates.bases[t] + i] === 1) continue;
         const number = numbers[t][local];
         if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), number) !== "unknown") {
           marks[number - 1] |= MARKS.lost;

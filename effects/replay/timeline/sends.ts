@@ -12,6 +12,8 @@ export interface DeliveryOutcomes {
   readonly received: Int32Array<ArrayBuffer>;
   /** The sending step of each message. */
   readonly sent: Int32Array<ArrayBuffer>;
+  /** 1 for each message that was not received, and that its host may have omitted (`superseded.ts`). */
+  readonly superseded: Uint8Array<ArrayBuffer>;
   /** The steps that received a duplicate of a message. */
   readonly duplicates: ReadonlyMap<number, readonly number[]>;
   /** The number of each track's first message. */

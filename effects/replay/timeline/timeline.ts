@@ -82,6 +82,7 @@ export interface TimelineStep {
  * - "lost": never stepped, although the receiver was running. It either never arrived, or has {@linkcode Delivery.ignored}.
  * - "down": the receiver was not running.
  * - "unknown": no recording of the receiver covers that time, or the message may have been in flight when it ended.
+ *   It may also have {@linkcode Delivery.isSuperseded}.
  */
 export type Fate = "received" | "late" | "lost" | "down" | "unknown";
 
@@ -97,6 +98,8 @@ export interface Delivery {
   readonly received: number | null;
   /** The steps that received a duplicate. */
   readonly duplicates: readonly number[];
+  /** Set for an empty append that its host may have omitted, because another append to that peer followed at once. */
+  readonly isSuperseded?: boolean | undefined;
   /** Set if the message arrived, but the receiver's host kept it from the reducer. */
   readonly ignored?: {
     /** The step that recorded the decision. */
@@ -187,6 +190,8 @@ export interface SentMessages {
   readonly received: Int32Array;
   /** 1 if the message was held until a disk write completed, otherwise 0. */
   readonly waits: Uint8Array;
+  /** 1 if the message has {@linkcode Delivery.isSuperseded}, otherwise 0. */
+  readonly superseded?: Uint8Array;
 }
 
 /** Bit flags for notable events in a step. */

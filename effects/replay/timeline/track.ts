@@ -72,7 +72,9 @@ const STEP_COLUMNS = [
   ...["receives", "senders", "unapplied", "unappliedKib", "tags"] as const,
   ...["roles", "marks", "terms", "commits", "times"] as const,
 ];
-const SEND_COLUMNS = ["sends", "receivers", "waits"] as const;
+const SEND_COLUMNS = ["sends", "receivers", "waits", "appendKinds"] as const;
+
+export const APPEND_KINDS = { none: 0, empty: 1, withEntries: 2 } as const;
 
 /** The steps of one node, or of one of several nodes that had the same id. */
 export class Track {
@@ -105,6 +107,8 @@ export class Track {
   readonly receivers: GrowableWords = growableWords();
   /** 1 for each sent message that was held until a disk write completed. */
   readonly waits: GrowableBytes = growableBytes();
+  /** For each sent message, one of {@linkcode APPEND_KINDS}. */
+  readonly appendKinds: GrowableBytes = growableBytes();
   /** The track position of each record's first step. */
   readonly recordFirsts: number[] = [];
   /** The file position of each record. */
@@ -166,6 +170,7 @@ export class Track {
       this.sends.push(this.#keys.of(sent, this.node));
       this.receivers.push("to" in sent ? sent.to : 0);
       this.waits.push(waits ? 1 : 0);
+      this.appendKinds.push(appendKindOf(sent));
     });
     this.senders.push("from" in arrived && arrived.from !== this.node ? arrived.from : 0);
     this.unapplied.push(after.log.last.index - after.applied);
@@ -237,6 +242,11 @@ export class Track {
     if (block !== null) this.blocks.push(this.#isJump ? { ...block, isJump: true } : block);
     this.#isJump = false;
   }
+}
+
+function appendKindOf(message: Message): number {
+  if (message.type !== "Append") return APPEND_KINDS.none;
+  return message.entries.length === 0 ? APPEND_KINDS.empty : APPEND_KINDS.withEntries;
 }
 
 /** Whether a message originates from an outbox rather than from the host. */

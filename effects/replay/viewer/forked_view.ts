@@ -63,7 +63,7 @@ export class ForkedView implements Timeline {
     forEachSent(outbox, (sent) => {
       if (sent.type === "Persisted") return;
       const received = this.#received.get(`${number} ${deliveries.length}`) ?? null;
-      const fate = received !== null ? "received" : this.nodes.includes(sent.to) ? "lost" : "unknown";
+      const fate = received !== null ? "received" : this.#isLoss(number, sent) ? "lost" : "unknown";
       deliveries.push({ message: sent, to: sent.to, fate, received, duplicates: [] });
     });
     const place = { file: "fork", at: number, unit: "line" as const };
@@ -172,9 +172,17 @@ export class ForkedView implements Timeline {
     let [nth, lost] = [0, false];
     forEachSent(outbox, (message) => {
       if (message.type === "Persisted") return;
-      if (!this.#received.has(`${number} ${nth++}`) && this.nodes.includes(message.to)) lost = true;
+      if (!this.#received.has(`${number} ${nth++}`) && this.#isLoss(number, message)) lost = true;
     });
     return lost;
+  }
+
+  /** Whether a message that no step receives counts as lost. A fork omits the empty appends that the recording omits. */
+  #isLoss(number: number, message: PeerMessage): boolean {
+    if (!this.nodes.includes(message.to)) return false;
+    const { recorded } = this.#added(number);
+    if (recorded === null || message.type !== "Append" || message.entries.length > 0) return true;
+    return !this.#base.step(recorded).deliveries.some(({ isSuperseded, to }) => isSuperseded && to === message.to);
   }
 
   #drawn(): TimelineColumns {

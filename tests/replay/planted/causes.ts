@@ -43,7 +43,7 @@ function claimsOf(seed: number, { lines }: RecordedHosts): Promise<Claims> {
   return claimsAbout(lines, hasFilePerNode(seed));
 }
 
-async function timelineOf(seed: number, { lines }: RecordedHosts): Promise<Timeline> {
+export async function timelineOf(seed: number, { lines }: RecordedHosts): Promise<Timeline> {
   return right(await buildTimeline(await translateLogs(sourcesOf(lines, hasFilePerNode(seed)))));
 }
 
@@ -60,11 +60,8 @@ function outcomeOf(claims: Claims, planted: string): "named" | "cannot tell" {
   return "named";
 }
 
-/** One caller waits for each reply, so the host may omit the appends that only carry a commit index. */
 export async function plantNothing(seed: number): Promise<string> {
-  const hosts = await record(seed, async (hosts) => {
-    for (let i = 0; i < 60; i++) right(await hosts.leader!.propose("a"));
-  }, { hasTimes: true });
+  const hosts = await record(seed, (hosts) => hosts.work(10), { hasTimes: true });
   assertPassed(await claimsOf(seed, hosts));
   const types = findingsOf(await timelineOf(seed, hosts)).map(({ cause }) => cause.type);
   assertEquals(types, hosts.crashes.map(() => "Crashed"));

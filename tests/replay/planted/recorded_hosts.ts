@@ -44,8 +44,8 @@ export class RecordedHosts {
   readonly storages = new Map<number, HostStorage>();
   readonly crashes: { readonly node: number; readonly at: number }[] = [];
   readonly electionTimes: number[] = [];
-  /** Returns what arrives in place of a message. */
-  network: (packet: Packet) => Packet = (packet) => packet;
+  /** Returns what arrives in place of a message, or null if it is lost. */
+  network: (packet: Packet) => Packet | null = (packet) => packet;
   readonly #options: HostsOptions;
   readonly #random: Random;
   readonly #recorders: Map<number, RecordedLog>;
@@ -78,10 +78,20 @@ export class RecordedHosts {
       const storage = entryOf(this.storages, id, memoryHostStorage);
       const send = (to: number, json: unknown): void => {
         const packet = this.network(JSON.parse(JSON.stringify(json)));
-        clock.after(5, () => this.hosts.get(to)?.receive(packet));
+        if (packet !== null) clock.after(5, () => this.hosts.get(to)?.receive(packet));
       };
       const step = this.#recordingStep(id);
-      const options = { id, voters, clock, storage, send, step, random: this.#random, machine: TEXT_MACHINE };
+      const options = {
+        id,
+        voters,
+        clock,
+        storage,
+        send,
+        step,
+        random: this.#random,
+        machine: TEXT_MACHINE,
+        onWarning() {},
+      };
       const host = await startHost(options);
       // A planted cause may stop a node, which its log then shows.
       host.stopped.catch(() => this.hosts.delete(id));

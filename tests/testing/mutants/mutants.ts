@@ -13,6 +13,7 @@ import { HOST_FORWARDING } from "./list/host_forwarding.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { PEERS } from "./list/peers.ts";
 import { REPLICATION } from "./list/replication.ts";
+import { REPORTS } from "./list/reports.ts";
 import { RUNTIME } from "./list/runtime.ts";
 import { SERVICE } from "./list/service.ts";
 import { VERSIONS } from "./list/versions.ts";
@@ -29,6 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENTS,
   ...RUNTIME,
   ...EXCUSES,
+  ...REPORTS,
   ...SERVICE,
   ...DISCOVERY,
   ...PROCESSES,

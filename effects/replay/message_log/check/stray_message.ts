@@ -53,7 +53,10 @@ export function traceStray(delivery: LogEvent, events: Events, fold: LogFold): S
   if (message === null) return null;
   const missing = missingOnLink(message, delivery.line, events, fold);
   if (missing === null) return null;
-  const candidates = missing.map((copies) => ({ ...copies, differences: fieldDifferences(copies.message, message) }));
+  // A host may omit an empty append, so its absence says little.
+  const candidates = missing.filter((copies) => !isEmptyAppend(copies.message) || isEmptyAppend(message)).map((
+    copies,
+  ) => ({ ...copies, differences: fieldDifferences(copies.message, message) }));
   const distanceOf = ({ line }: Copies): number => Math.abs(line - delivery.line);
   const closest = candidates.filter(({ differences }) => differences.length > 0)
     .sort((a, b) => a.differences.length - b.differences.length || distanceOf(a) - distanceOf(b)).at(0);
@@ -65,9 +68,13 @@ export function traceStray(delivery: LogEvent, events: Events, fold: LogFold): S
       message: closest.message,
       line: closest.line,
       difference: closest.differences[0],
-      isLikely: closest.differences.length === 1 && !closest.hasArrived,
+      isLikely: closest.differences.length === 1 && !closest.hasArrived && !isEmptyAppend(closest.message),
     },
   };
+}
+
+function isEmptyAppend(message: PeerMessage): boolean {
+  return message.type === "Append" && message.entries.length === 0;
 }
 
 /** Bounds the memory for a link that loses many messages. */

@@ -1,0 +1,37 @@
+// Finds the empty appends that a host may have omitted, because its next append to that peer carries the commit index too.
+//
+// A log has no record of that decision, so such an append is not known to be lost if it never arrives.
+import type { NodeId } from "../../../core/entry.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { APPEND_KINDS, type Track } from "./track.ts";
+
+const TICK = MESSAGE_TYPES.code("Tick");
+
+/** Two appends follow each other at once if no tick is between them, or only one within this time. */
+const MAX_MS_AROUND_TICK = 5;
+
+/** The positions of these appends among the messages that the track has sent. */
+export function* supersededAppends(track: Track): Iterable<number> {
+  for (const { afterLast, first } of track.runs) {
+    /** For each peer, the latest append if it is empty. */
+    const empty = new Map<NodeId, { readonly sent: number; readonly step: number; readonly ticks: number }>();
+    let ticks = 0;
+    for (let step = first; step < afterLast; step++) {
+      if (track.tags.at(step) === TICK) ticks++;
+      for (let sent = track.sentBefore(step); sent < track.sentBefore(step + 1); sent++) {
+        const kind = track.appendKinds.at(sent);
+        if (kind === APPEND_KINDS.none) continue;
+        const peer = track.receivers.at(sent);
+        const earlier = empty.get(peer);
+        if (earlier !== undefined && isAtOnce(track, earlier.step, step, ticks - earlier.ticks)) yield earlier.sent;
+        if (kind === APPEND_KINDS.empty) empty.set(peer, { sent, step, ticks });
+        else empty.delete(peer);
+      }
+    }
+  }
+}
+
+function isAtOnce({ terms, times }: Track, earlier: number, later: number, ticks: number): boolean {
+  if (terms.at(earlier) !== terms.at(later)) return false;
+  return ticks === 0 || (ticks === 1 && times.at(later) - times.at(earlier) <= MAX_MS_AROUND_TICK);
+}
