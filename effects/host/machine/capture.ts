@@ -1,6 +1,7 @@
 // Copies a state or a reply into a form that can be compared later, because a machine may update its state in place.
 // Nothing here recurses, so long chains and cycles are safe.
 import { isInstance } from "../../runtime/realm.ts";
+import { classOf } from "./classes.ts";
 
 /** A primitive value, or a {@linkcode Composite}. */
 export type Captured = unknown;
@@ -23,8 +24,8 @@ export class Composite {
   /** Whether the value refers to it more than once. Every cycle has such an object. */
   isShared = false;
 
-  /** `kind` is the name of its class. */
-  constructor(readonly kind: string) {}
+  /** `kind` is the name of its class. `source` is the object itself, which may have changed since. */
+  constructor(readonly kind: string, readonly source: object) {}
 }
 
 export interface Capture {
@@ -33,6 +34,8 @@ export interface Capture {
   readonly size: number;
   /** Whether it has a function or an instance of a user's class, whose private data is not captured. */
   readonly mayHideData: boolean;
+  /** The name of a class in it that is known to have such data. */
+  readonly privateClass: string | undefined;
 }
 
 /** Comparing or copying this many bytes costs about as much as one value. */
@@ -43,17 +46,21 @@ const MAX_DENSE_LENGTH = 2 ** 24;
 
 const TRANSPARENT_KINDS: ReadonlySet<string> = new Set(["Object", NULL_PROTOTYPE, "Array", "Map", "Set", "Date"]);
 
-export function capture(value: unknown): Capture {
-  if (!isReference(value)) return { root: comparable(value), size: sizeOf(value), mayHideData: false };
+/** The objects in `captured` are not read again. */
+export function capture(value: unknown, captured?: ReadonlyMap<object, Composite>): Capture {
+  if (!isReference(value)) {
+    return { root: comparable(value), size: sizeOf(value), mayHideData: false, privateClass: undefined };
+  }
   const composites = new Map<object, Composite>();
   let size = 0;
   let mayHideData = false;
+  let privateClass: string | undefined;
   const visit = (child: unknown): Captured => {
     size += sizeOf(child);
     if (!isReference(child)) return comparable(child);
-    const known = composites.get(child);
+    const known = composites.get(child) ?? captured?.get(child);
     if (known !== undefined) known.isShared = true;
-    else composites.set(child, new Composite(kindOf(child)));
+    else composites.set(child, new Composite(kindOf(child), child));
     return known ?? composites.get(child);
   };
   const root = visit(value);
@@ -61,8 +68,18 @@ export function capture(value: unknown): Capture {
   for (const [object, composite] of composites) {
     fill(composite, object, visit);
     mayHideData ||= !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
+    if (hasPrivateData(composite)) privateClass ??= composite.kind;
   }
-  return { root, size, mayHideData };
+  return { root, size, mayHideData, privateClass };
+}
+
+/** Besides private fields, that is a built-in object without fields, or an object whose fields are all closures. */
+function hasPrivateData({ access, source, text, values }: Composite): boolean {
+  if (typeof source === "function" || text !== "" || access === "index") return false;
+  const { hasPrivateFields, isNative } = classOf(source);
+  if (hasPrivateFields || access !== "field") return hasPrivateFields;
+  const isMethod = (value: Captured): boolean => value instanceof Composite && typeof value.source === "function";
+  return values.length === 0 ? isNative : Array.prototype.every.call(values, isMethod);
 }
 
 function fill(composite: Composite, object: object, visit: (child: unknown) => Captured): void {

@@ -7,15 +7,18 @@ import type { HostMachine } from "../shell/api.ts";
 import { type Replica, replicaOf } from "../shell/replica.ts";
 import { type Capture, capture } from "./capture.ts";
 import { type Difference, findDifference } from "./difference.ts";
-import { Environment, type Setting, type Within } from "./environment.ts";
+import { Environment, type Globals, type Setting } from "./environment.ts";
 import type { History } from "./history.ts";
+import { findRealDifference } from "./instances.ts";
 
 /** What all copies of one check have in common. */
 export interface Subject {
   readonly machine: HostMachine<unknown, unknown, unknown>;
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly history: History;
-  readonly within: Within;
+  readonly within: Globals["within"];
+  /** Collects the fields that the copies could not compare, in words. */
+  readonly uncompared: Set<string>;
 }
 
 /** A copy's state at one position. */
@@ -30,6 +33,7 @@ export class Copy {
   readonly replica: Replica;
   readonly #subject: Subject;
   #scratch: Replica | undefined;
+  #isRestored = false;
 
   constructor(subject: Subject, setting: Setting) {
     this.#subject = subject;
@@ -47,14 +51,24 @@ export class Copy {
     );
   }
 
+  restore(snapshot: Bytes): void {
+    this.#isRestored = true;
+    this.replica.restore(snapshot);
+  }
+
+  /** How a reply or a state of this copy differs from the reference's. The path begins with `root`. */
+  compare(root: string, expected: Capture, actual: Capture): Difference | null {
+    return differenceOf(this.#subject, root, expected, actual, this.#isRestored);
+  }
+
   look(): Capture {
     return captureView(this.#subject, this.replica.state);
   }
 
   /** How this copy's state differs from that of `expected`. */
   differenceFrom(expected: Checkpoint): Difference | null {
-    const difference = findDifference(expected.seen.root, this.look().root);
-    if (difference !== null) return { ...difference, path: `${rootOf(this.#subject)}${difference.path}` };
+    const difference = this.compare(rootOf(this.#subject), expected.seen, this.look());
+    if (difference !== null) return difference;
     return this.#mayHideData(expected) ? this.#hiddenDifference(expected) : null;
   }
 
@@ -62,7 +76,7 @@ export class Copy {
   restoreAndCompare(expected: Checkpoint): Difference | null {
     const snapshot = this.replica.save();
     const loss = this.#mayHideData(expected) ? this.#hiddenLoss(snapshot) : null;
-    this.replica.restore(snapshot);
+    this.restore(snapshot);
     return this.differenceFrom(expected) ?? loss;
   }
 
@@ -75,17 +89,27 @@ export class Copy {
    * A codec may write different bytes for equal states, such as a time or another order. So different bytes count only if
    * decoding and encoding reproduces the expected ones.
    */
-  #hiddenDifference({ snapshot }: Checkpoint): Difference | null {
+  #hiddenDifference({ seen, snapshot }: Checkpoint): Difference | null {
     const own = this.replica.save();
     if (equalBytes(own, snapshot)) return null;
     const actual = this.#encodedAgain(own);
-    return equalBytes(this.#encodedAgain(snapshot), snapshot) ? differenceOfSnapshots(snapshot, actual) : null;
+    if (!equalBytes(this.#encodedAgain(snapshot), snapshot)) {
+      if (seen.privateClass !== undefined) {
+        this.#subject.uncompared.add(
+          `the private data of ${seen.privateClass}, because the stateCodec writes other bytes for an equal state`,
+        );
+      }
+      return null;
+    }
+    // Equal collections with different layouts may write their items in different orders.
+    const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;
+    return hasOtherLayout && isReordered(snapshot, actual) ? null : differenceOfSnapshots(snapshot, actual);
   }
 
   /** What `decode` drops from this copy's `snapshot`, unless the codec only reorders it, or writes other bytes each time. */
   #hiddenLoss(snapshot: Bytes): Difference | null {
     const again = this.#encodedAgain(snapshot);
-    const isHarmless = equalBytes(again, snapshot) || equalBytes(again.toSorted(), snapshot.toSorted()) ||
+    const isHarmless = equalBytes(again, snapshot) || isReordered(again, snapshot) ||
       !equalBytes(this.replica.save(), snapshot);
     return isHarmless ? null : differenceOfSnapshots(snapshot, again);
   }
@@ -95,6 +119,22 @@ export class Copy {
     this.#scratch.restore(snapshot);
     return this.#scratch.save();
   }
+}
+
+export function differenceOf(
+  { uncompared }: Subject,
+  root: string,
+  expected: Capture,
+  actual: Capture,
+  isRestored: boolean,
+): Difference | null {
+  const onDoubt = (field: string): unknown => uncompared.add(`${field}, which differs after a restore`);
+  const difference = findRealDifference(expected.root, actual.root, { isRestored, onDoubt });
+  return difference && { ...difference, path: root + difference.path };
+}
+
+function isReordered(one: Bytes, other: Bytes): boolean {
+  return equalBytes(one.toSorted(), other.toSorted());
 }
 
 function differenceOfSnapshots(expected: Bytes, actual: Bytes): Difference | null {

@@ -11,13 +11,25 @@ export interface Difference {
   readonly actual: string;
 }
 
-interface Pair {
+/** The values that two objects have in the same place. */
+export interface Part {
   readonly expected: Captured;
   readonly actual: Captured;
+  readonly access: Composite["access"] | "member" | "items";
+  readonly key: unknown;
+}
+
+interface Pair extends Part {
   /** The pair of objects that have these values, or null for the root. */
   readonly parent: Pair | null;
-  readonly access: Composite["access"] | "member";
-  readonly key: unknown;
+}
+
+/** Replaces the fields of some objects in a comparison. */
+export interface Lens {
+  /** What to compare of two objects, or null for their fields. */
+  partsOf(expected: Composite, actual: Composite): readonly Part[] | null;
+  /** A value that is the same for objects whose parts agree. It matches the members of two sets. */
+  summaryOf(value: Composite): Captured;
 }
 
 const MISSING = Symbol("missing");
@@ -28,15 +40,32 @@ const MAX_SHOWN_CHARS = 80;
 const MAX_SHOWN_STEPS = 20;
 
 /** Returns the difference with the shortest path, or null if the values are equal. */
-export function findDifference(expected: Captured, actual: Captured): Difference | null {
+export function findDifference(expected: Captured, actual: Captured, lens?: Lens): Difference | null {
   if (isSame(expected, actual)) return null;
+  const [first] = differingPairs(expected, actual, lens);
+  return first === undefined ? null : describe(first);
+}
+
+/** Returns the path of a field that only `expected` has, or null. */
+export function findMissingField(expected: Captured, actual: Captured): string | null {
+  for (const pair of differingPairs(expected, actual)) {
+    if (pair.access === "field" && pair.actual === MISSING) return describe(pair).path;
+  }
+  return null;
+}
+
+function* differingPairs(expected: Captured, actual: Captured, lens?: Lens): Generator<Pair, void> {
   const queue: Pair[] = [{ expected, actual, parent: null, access: "field", key: null }];
   const compared = new Map<Composite, Set<Composite>>();
   const hashes = new Map<Composite, number[]>();
+  const hash = (member: Captured): number => hashOf(member, HASH_DEPTH, hashes, lens);
   for (const pair of queue) {
     const { actual, expected } = pair;
-    if (!(expected instanceof Composite && actual instanceof Composite)) return describe(pair);
-    if (expected.kind !== actual.kind || expected.text !== actual.text) return describe(pair);
+    const areObjects = expected instanceof Composite && actual instanceof Composite;
+    if (!areObjects || expected.kind !== actual.kind || expected.text !== actual.text) {
+      yield pair;
+      continue;
+    }
     if (expected.isShared) {
       const partners = compared.get(expected) ?? new Set();
       if (partners.has(actual)) continue;
@@ -45,10 +74,11 @@ export function findDifference(expected: Captured, actual: Captured): Difference
     const add = (access: Pair["access"], key: unknown, expected: Captured, actual: Captured): void => {
       if (!isSame(expected, actual)) queue.push({ expected, actual, parent: pair, access, key });
     };
-    pairValues(expected, actual, add);
-    if (expected.members.length + actual.members.length > 0) pairMembers(expected, actual, hashes, add);
+    const parts = lens?.partsOf(expected, actual) ?? null;
+    if (parts === null) pairValues(expected, actual, add);
+    else for (const part of parts) add(part.access, part.key, part.expected, part.actual);
+    if (expected.members.length + actual.members.length > 0) pairMembers(expected, actual, hash, add);
   }
-  return null;
 }
 
 type AddPair = (access: Pair["access"], key: unknown, expected: Captured, actual: Captured) => void;
@@ -74,8 +104,7 @@ function pairValues(expected: Composite, actual: Composite, add: AddPair): void 
   for (const [key, value] of others) add(access, key, MISSING, value);
 }
 
-function pairMembers(expected: Composite, actual: Composite, hashes: Map<Composite, number[]>, add: AddPair): void {
-  const hash = (member: Captured): number => hashOf(member, HASH_DEPTH, hashes);
+function pairMembers(expected: Composite, actual: Composite, hash: (member: Captured) => number, add: AddPair): void {
   const others = groupBy(actual.members.toReversed(), hash);
   const unmatched = expected.members.flatMap((member, position) => {
     const match = others.get(hash(member))?.pop();
@@ -88,18 +117,20 @@ function pairMembers(expected: Composite, actual: Composite, hashes: Map<Composi
 }
 
 /** Equal values have equal hashes. It adds the hashes of the parts, so that their order does not matter. */
-function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>): number {
+function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>, lens?: Lens): number {
   if (!(value instanceof Composite)) return hashOfText(String(value));
   if (depth === 0) return 0;
   const byDepth = known.get(value) ?? [];
   known.set(value, byDepth);
   if (byDepth[depth] !== undefined) return byDepth[depth];
+  const summary = lens === undefined ? value : lens.summaryOf(value);
+  if (summary !== value) return byDepth[depth] = hashOf(summary, depth - 1, known, lens);
   const { access, keys, members, text, values } = value;
   let sum = hashOfText(text);
   for (let i = 0; i < values.length; i++) {
-    sum += hashOfText(`${String(access === "index" ? i : keys[i])} ${hashOf(values[i], depth - 1, known)}`);
+    sum += hashOfText(`${String(access === "index" ? i : keys[i])} ${hashOf(values[i], depth - 1, known, lens)}`);
   }
-  for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known)}`);
+  for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known, lens)}`);
   return byDepth[depth] = sum;
 }
 
@@ -140,6 +171,8 @@ function stepOf({ access, key }: Pair): string {
     case "get":
     case "has":
       return `.${access}(${show(key)})`;
+    case "items":
+      return "";
     case "member":
       return `[member ${key}]`;
   }

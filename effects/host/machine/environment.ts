@@ -72,56 +72,75 @@ export function waitForNextMillisecond(): void {
   for (let polls = 0; polls < MAX_CLOCK_POLLS && Date.now() === startedAt; polls++);
 }
 
-/** Calls `work` while the globals give the values of `environment`. */
-export type Within = <A>(environment: Environment, work: () => A) => A;
+export interface Globals {
+  /** Calls `work` while the globals give the values of `environment`. */
+  readonly within: <A>(environment: Environment, work: () => A) => A;
+  /** The globals that have kept their real values, because they are frozen. */
+  readonly frozen: readonly string[];
+}
+
+/**
+ * Where the class `Date` is replaced, which is the only way to change `new Date()`. With "global",
+ * `date.constructor === Date` is false. With "everywhere", a library that has saved `Date` no longer recognizes dates.
+ */
+export type DateReplacement = "nowhere" | "global" | "everywhere";
+
+export const NEW_DATE = "new Date()";
 
 type Method = (...args: unknown[]) => unknown;
 
 /**
  * Wraps the globals while `check` runs, which must be synchronous. Outside of `within`, each wrapper calls the original,
- * so a codec has the real clock, and a wrapper that the machine has kept stays harmless.
+ * so a wrapper that the machine has kept stays harmless.
  */
-export function withWrappedGlobals<A>(check: (within: Within) => A): A {
+export function withWrappedGlobals<A>(dates: DateReplacement, check: (globals: Globals) => A): A {
   let current: Environment | null = null;
   const restores: (() => void)[] = [];
-  // A frozen global refuses the change, and then keeps its real values.
-  const replace = (owner: object, name: string, value: unknown): void => {
+  const frozen: string[] = [];
+  const replace = (path: string, value: unknown): void => {
+    const [owner, name] = locate(path);
     const before = Object.getOwnPropertyDescriptor(owner, name);
-    Reflect.defineProperty(owner, name, { value, configurable: true, writable: true, enumerable: before?.enumerable });
+    const descriptor = { value, configurable: true, writable: true, enumerable: before?.enumerable };
+    if (!Reflect.defineProperty(owner, name, descriptor)) frozen.push(path);
     restores.push(() => before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
   };
   try {
     for (const [path, fake] of Object.entries(FAKES)) {
-      const names = path.split(".");
-      const owner = names.slice(0, -1).reduce<object>((parent, name) => Object(Reflect.get(parent, name)), globalThis);
-      const name = names[names.length - 1];
+      const [owner, name] = locate(path);
       const real: Method | undefined = Reflect.get(owner, name);
       if (typeof real !== "function") continue;
       const call = (_: unknown, __: unknown, args: unknown[]): unknown =>
         current === null ? real.apply(owner, args) : fake(current, `${path}()`, args, () => real.apply(owner, args));
-      replace(owner, name, new Proxy(real, { apply: call }));
+      replace(path, new Proxy(real, { apply: call }));
     }
     const wrappedDate = wrapDate(Date, () => current);
-    replace(Date.prototype, "constructor", wrappedDate); // keeps `date.constructor === Date` true
-    replace(globalThis, "Date", wrappedDate);
-    return check((environment, work) => {
+    if (dates === "everywhere") replace("Date.prototype.constructor", wrappedDate);
+    if (dates !== "nowhere") replace("Date", wrappedDate);
+    const within: Globals["within"] = (environment, work) => {
       current = environment;
       try {
         return work();
       } finally {
         current = null;
       }
-    });
+    };
+    return check({ within, frozen });
   } finally {
     for (const restore of restores.reverse()) restore();
   }
+}
+
+function locate(path: string): readonly [owner: object, name: string] {
+  const names = path.split(".");
+  const owner = names.slice(0, -1).reduce<object>((parent, name) => Object(Reflect.get(parent, name)), globalThis);
+  return [owner, names[names.length - 1]];
 }
 
 function wrapDate(real: DateConstructor, current: () => Environment | null): DateConstructor {
   const wrapped: DateConstructor = new Proxy(real, {
     apply: () => String(new wrapped()),
     construct(_, args, target) {
-      const now = args.length === 0 ? current()?.date("new Date()") : undefined;
+      const now = args.length === 0 ? current()?.date(NEW_DATE) : undefined;
       return Reflect.construct(real, now === undefined ? args : [now], target === wrapped ? real : target);
     },
   });

@@ -1,12 +1,12 @@
 // Finds the first command at which replicas of a machine would differ or stop, and the likely cause.
-import { findDifference } from "./difference.ts";
-import { captureView, Copy, rootOf, type Subject } from "./copy.ts";
+import { captureView, Copy, differenceOf, rootOf, type Subject } from "./copy.ts";
 import { type Setting, waitForNextMillisecond } from "./environment.ts";
 import type { RecordedSnapshot } from "./history.ts";
+import { compareRecorded, continueRecorded } from "./recorded.ts";
 import {
-  compareRecorded,
   type Mismatch,
   REFERENCE_SETTING,
+  runCodecClocks,
   runDecodes,
   runLateStarts,
   runReference,
@@ -16,8 +16,9 @@ import {
 } from "./runs.ts";
 
 export type Cause =
-  | { readonly type: "clock" | "random"; readonly functions: readonly string[] }
+  | { readonly type: "clock" | "codecClock" | "random"; readonly functions: readonly string[] }
   | { readonly type: "outside" | "decode" | "snapshot" | "stop" }
+  | { readonly type: "continued"; readonly snapshot: RecordedSnapshot }
   /** `rival` is another node's snapshot of the same state, if the two differ. */
   | { readonly type: "recorded"; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined };
 
@@ -29,6 +30,10 @@ const OTHER_SETTING: Setting = { clock: "late", random: "high" };
 
 /** Each round of the search for the first faulty command divides the commands in question into this many parts. */
 const SEARCH_PARTS = 16;
+
+/** A random choice among a few values can look like the effect of a snapshot, but hardly this often in a row. */
+const CONFIRMATIONS = 8;
+const MAX_CONFIRMED_POSITION = 500;
 
 /** Returns the reference's trace, and the first fault. */
 export function findFault(subject: Subject): { readonly trace: Trace; readonly fault: Fault | null } {
@@ -54,20 +59,17 @@ export function findFault(subject: Subject): { readonly trace: Trace; readonly f
 function checkInitial(subject: Subject): Fault | null {
   if (subject.history.start !== null) return null;
   const given = captureView(subject, subject.machine.initial);
-  const difference = findDifference(given.root, new Copy(subject, REFERENCE_SETTING).look().root);
+  const difference = differenceOf(subject, rootOf(subject), given, new Copy(subject, REFERENCE_SETTING).look(), true);
   if (difference === null) return null;
-  const what = { type: "differs", difference: { ...difference, path: rootOf(subject) + difference.path } } as const;
+  const what = { type: "differs", difference } as const;
   return { position: 0, matched: 0, what, cause: { type: "snapshot" } };
 }
 
 /** Each run ends before the fault that the earlier runs have found, so the last fault found is the first in the history. */
 function firstFault(subject: Subject, trace: Trace): Fault | null {
   const runs: readonly ((end: number) => Fault | null)[] = [
-    (end) => {
-      const mismatch = runRestored(subject, trace, end);
-      return mismatch &&
-        { ...mismatch, cause: { type: isRepeatable(subject, trace, mismatch) ? "snapshot" : "outside" } };
-    },
+    (end) => faultOfCodecClock(subject, trace, end),
+    (end) => faultOfSnapshot(subject, trace, end),
     (end) => {
       const mismatch = runLateStarts(subject, trace, end);
       return mismatch && { ...mismatch, cause: { type: "outside" } };
@@ -75,6 +77,10 @@ function firstFault(subject: Subject, trace: Trace): Fault | null {
     (end) => {
       const found = compareRecorded(subject, trace, end);
       return found && { ...found.mismatch, cause: { type: "recorded", snapshot: found.snapshot, rival: found.rival } };
+    },
+    (end) => {
+      const found = continueRecorded(subject, trace, end);
+      return found && { ...found.mismatch, cause: { type: "continued", snapshot: found.snapshot } };
     },
   ];
   const first = faultOfSetting(subject, trace) ?? (trace.stop && { ...trace.stop, cause: { type: "stop" } });
@@ -99,6 +105,36 @@ function faultOfSetting(subject: Subject, trace: Trace): Fault | null {
 function faultOfPresent(subject: Subject, trace: Trace): Fault | null {
   const { called, mismatch } = runUnrestored(subject, trace, Infinity, { ...REFERENCE_SETTING, clock: "present" });
   return mismatch && { ...mismatch, cause: { type: "clock", functions: [...called.clock] } };
+}
+
+/** A codec may read the clock, as for the time of saving, as long as the restored state is the same by every clock. */
+function faultOfCodecClock(subject: Subject, trace: Trace, end: number): Fault | null {
+  if (subject.machine.stateCodec === undefined) return null;
+  const { clocks, mismatch: early } = runCodecClocks(subject, trace, end, ["early", "early"]);
+  if (clocks.codec.size === 0) return null;
+  const later = (["early", "late"] as const).map((saving) =>
+    runCodecClocks(subject, trace, end, [saving, "late"]).mismatch
+  );
+  // A format may be unable to hold a date that is so far from today.
+  const outcomes = [early, ...later].filter((one) => one?.what.type !== "codecFails");
+  if (new Set(outcomes.map((one) => JSON.stringify(one))).size <= 1) return null;
+  const [first] = outcomes.flatMap((one) => one ?? []).sort((a, b) => a.position - b.position);
+  return isRepeatable(subject, trace, first)
+    ? { ...first, cause: { type: "codecClock", functions: [...clocks.codec] } }
+    : null;
+}
+
+function faultOfSnapshot(subject: Subject, trace: Trace, end: number): Fault | null {
+  const mismatch = runRestored(subject, trace, end);
+  if (mismatch === null) return null;
+  // Chance is unlikely if a copy without snapshots has matched many commands.
+  const rounds = mismatch.position <= MAX_CONFIRMED_POSITION ? CONFIRMATIONS : 1;
+  for (let round = 0; round < rounds; round++) {
+    const isConfirmed = isRepeatable(subject, trace, mismatch) &&
+      runRestored(subject, trace, mismatch.position) !== null;
+    if (!isConfirmed) return { ...mismatch, cause: { type: "outside" } };
+  }
+  return { ...mismatch, cause: { type: "snapshot" } };
 }
 
 /** Whether a copy that differs from the reference in nothing matches it up to the mismatch. */

@@ -6,6 +6,8 @@ export interface History {
   /** The snapshot on which the commands follow, or null if they follow on the initial state. */
   readonly start: RecordedSnapshot | null;
   readonly commands: readonly Entry[];
+  /** The commands as the test has given them, if a `commandCodec` has encoded them. */
+  readonly originals?: readonly unknown[];
   /** By position. */
   readonly snapshots: ReadonlyMap<number, readonly RecordedSnapshot[]>;
   /** Names the command that leads to `position`, such as `commands[3]`. */

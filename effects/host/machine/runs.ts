@@ -2,12 +2,10 @@
 // state at *checkpoints*. Each later copy differs from it in one way in which real replicas do, and must match that trace.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { equalBytes } from "../../runtime/bytes.ts";
 import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
 import { type Checkpoint, Copy, type Subject, UnreadableState } from "./copy.ts";
-import { type Difference, findDifference } from "./difference.ts";
-import type { Environment, Setting } from "./environment.ts";
-import type { RecordedSnapshot } from "./history.ts";
+import type { Difference } from "./difference.ts";
+import { Environment, type Setting } from "./environment.ts";
 import { Shapes } from "./shapes.ts";
 
 export const REFERENCE_SETTING: Setting = { clock: "early", random: "low" };
@@ -129,6 +127,25 @@ export function runRestored(subject: Subject, trace: Trace, end: number): Mismat
   );
 }
 
+/** Like `runRestored`, but the codec saves and restores by other clocks. `clocks` has those that the copy has read. */
+export function runCodecClocks(
+  subject: Subject,
+  trace: Trace,
+  end: number,
+  times: readonly [saving: Setting["clock"], restoring: Setting["clock"]],
+): { readonly mismatch: Mismatch | null; readonly clocks: Record<"apply" | "codec", ReadonlySet<string>> } {
+  const copy = new Copy(subject, REFERENCE_SETTING);
+  const [saving, restoring] = times.map((clock) => new Environment({ ...REFERENCE_SETTING, clock }));
+  const restoreAndCompare = (checkpoint: Checkpoint): Difference | null => {
+    const snapshot = subject.within(saving, () => copy.replica.save());
+    subject.within(restoring, () => copy.restore(snapshot));
+    return copy.differenceFrom(checkpoint);
+  };
+  const mismatch = follow(copy, trace, 0, end, (checkpoint) => compare(() => restoreAndCompare(checkpoint)));
+  const codec = new Set([...saving.called.clock, ...restoring.called.clock]);
+  return { mismatch, clocks: { apply: copy.environment.called.clock, codec } };
+}
+
 /**
  * Starts a copy at each checkpoint, the last one first, like a node that joins late. A copy that applies all commands in
  * order would fill a cache outside the state just as the reference did, and so would agree with it.
@@ -139,7 +156,7 @@ export function runLateStarts(subject: Subject, trace: Trace, end: number): Mism
   let until = end;
   for (const [position, { snapshot }] of [...trace.checkpoints].reverse()) {
     if (position >= until) continue;
-    const restored = tryCodec(() => copy.replica.restore(snapshot));
+    const restored = tryCodec(() => copy.restore(snapshot));
     const mismatch = E.isLeft(restored)
       ? { position, matched: position, what: restored.left }
       : follow(copy, trace, position, until, (checkpoint, at) =>
@@ -161,46 +178,15 @@ export function runDecodes(subject: Subject, { checkpoints }: Trace): Mismatch |
   if (first === undefined) return null;
   const what = compare(() => {
     const [copy, other] = [new Copy(subject, REFERENCE_SETTING), new Copy(subject, REFERENCE_SETTING)];
-    copy.replica.restore(first.snapshot);
-    other.replica.restore((later.at(-1) ?? first).snapshot);
+    copy.restore(first.snapshot);
+    other.restore((later.at(-1) ?? first).snapshot);
     return copy.differenceFrom(first);
   });
   return what?.type === "differs" ? { position: 0, matched: 0, what } : null;
 }
 
-/** Compares the reference with the snapshots of real nodes. Returns the first one that differs. */
-export function compareRecorded(
-  subject: Subject,
-  trace: Trace,
-  end: number,
-):
-  | { readonly mismatch: Mismatch; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined }
-  | null {
-  let matched = 0;
-  for (const [position, checkpoint] of trace.checkpoints) {
-    const snapshots = subject.history.snapshots.get(position) ?? [];
-    if (position > end || snapshots.length === 0) continue;
-    const distinct = snapshots.filter((one, i) => i === snapshots.findIndex(({ data }) => equalBytes(data, one.data)));
-    const outcomes = distinct.map((snapshot) => {
-      const copy = new Copy({ ...subject, history: { ...subject.history, start: null } }, REFERENCE_SETTING);
-      const what = compare(() => {
-        copy.replica.restore(snapshot.data);
-        return copy.differenceFrom(checkpoint);
-      });
-      return { snapshot, what };
-    });
-    for (const { snapshot, what } of outcomes) {
-      if (what === null) continue;
-      const rival = outcomes.find((other) => JSON.stringify(other.what) !== JSON.stringify(what))?.snapshot;
-      return { mismatch: { position, matched, what }, snapshot, rival };
-    }
-    matched = position;
-  }
-  return null;
-}
-
 /** Applies the commands after `start` up to `end`, compares their replies, and calls `check` at each checkpoint. */
-function follow(
+export function follow(
   copy: Copy,
   trace: Trace,
   start: number,
@@ -222,12 +208,12 @@ function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Mism
   const reply = copy.apply(position);
   if (E.isLeft(reply)) return { type: "throws", error: reply.left, isAlone: true };
   const expected = replies.get(position);
-  const difference = expected === undefined ? null : findDifference(expected.root, capture(reply.right).root);
-  return difference && { type: "differs", difference: { ...difference, path: `reply${difference.path}` } };
+  const difference = expected === undefined ? null : copy.compare("reply", expected, capture(reply.right));
+  return difference && { type: "differs", difference };
 }
 
 /** A comparison of states may call the codec, which may fail. */
-function compare(find: () => Difference | null): Mismatch["what"] | null {
+export function compare(find: () => Difference | null): Mismatch["what"] | null {
   const difference = tryCodec(find);
   if (E.isLeft(difference)) return difference.left;
   return difference.right && { type: "differs", difference: difference.right };

@@ -1,11 +1,10 @@
 // Tests a state machine of `startHost` on given commands, or on those of a message log. The runs that find a fault are in
-// `effects/host/machine/`; start at `find_fault.ts`.
+// `effects/host/machine/`; start at `check_history.ts`.
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { proposal } from "../../../core/entry.ts";
+import { copyData } from "../../host/adapter/copy_data.ts";
+import { checkHistory } from "../../host/machine/check_history.ts";
 import type { Subject } from "../../host/machine/copy.ts";
-import { errorOf } from "../../host/machine/describe_fault.ts";
-import { withWrappedGlobals } from "../../host/machine/environment.ts";
-import { findFault } from "../../host/machine/find_fault.ts";
 import type { History, RecordedSnapshot } from "../../host/machine/history.ts";
 import type { HostMachine } from "../../host/shell/api.ts";
 import { type Replica, replicaOf } from "../../host/shell/replica.ts";
@@ -18,7 +17,8 @@ import { committedHistories } from "./committed_histories.ts";
  *
  * It applies the `commands`, or the committed ones of a message `log`, to several copies of the machine: with other
  * clocks and random numbers, and after restoring snapshots. It compares their replies and states, and also compares the
- * state with each snapshot in the log. `view` selects the part of a state that is compared. Default: all of it.
+ * state with each snapshot in the log, and continues from that snapshot. It warns on the console about what it could not
+ * check. `view` selects the part of a state that is compared. Default: all of it.
  *
  * ```ts
  * import { assertEquals, assertThrows } from "@std/assert";
@@ -53,25 +53,36 @@ export function checkMachine<State, Command, Reply>(
   if (log !== undefined && !isIterable(log)) refuse("log", "the text, the bytes or the lines of a message log", log);
   const erased = { machine, view } as Pick<Subject, "machine" | "view">;
   const replica = startReplica(erased.machine);
-  const histories = log === undefined ? [historyOf(commands, replica)] : committedHistories(log);
+  const histories = log === undefined
+    ? [historyOf(commands, replica, machine.commandCodec !== undefined)]
+    : committedHistories(log);
 
-  const traces = withWrappedGlobals((within) =>
-    histories.map((history) => {
-      const subject = { ...erased, history, within };
-      if (history.start !== null) requireReadable(history.start, replica);
-      const { fault, trace } = findFault(subject);
-      if (fault !== null) throw errorOf(subject, fault);
-      return { state: trace.state as State, restores: trace.checkpoints.size };
-    })
+  const results = histories.map((history) => {
+    if (history.start !== null) requireReadable(history.start, replica);
+    return checkHistory({ ...erased, history });
+  });
+  // A snapshot that precedes all commands says nothing about `apply`.
+  const snapshots = sum(
+    histories.flatMap(({ snapshots }) => [...snapshots].map(([position, { length }]) => position > 0 ? length : 0)),
   );
+  const warnings = new Set(results.flatMap(({ warnings }) => warnings));
+  if (!results.some(({ changesState }) => changesState)) {
+    warnings.add(
+      `No command changed ${view === undefined ? "the state" : "view(state)"}. Pass commands that do. ` +
+        "If these should, apply may keep its data outside the state, or update it after an await.",
+    );
+  }
+  if (log !== undefined && snapshots === 0) {
+    warnings.add(
+      "The log has no snapshot after a command, so a changed apply would pass too. Record with a small snapshotEvery.",
+    );
+  }
+  for (const warning of warnings) console.warn(`raftfold: checkMachine passes with a warning. ${warning}`);
   return {
-    state: traces[traces.length - 1].state,
+    state: results[results.length - 1].state as State,
     commands: sum(histories.map(({ commands }) => commands.length)),
-    restores: sum(traces.map(({ restores }) => restores)),
-    // A snapshot that precedes all commands says nothing about `apply`.
-    snapshots: sum(
-      histories.flatMap(({ snapshots }) => [...snapshots].map(([position, { length }]) => position > 0 ? length : 0)),
-    ),
+    restores: sum(results.map(({ restores }) => restores)),
+    snapshots,
   };
 }
 
@@ -94,11 +105,13 @@ function requireReadable({ data, index, node }: RecordedSnapshot, replica: Repli
   }
 }
 
-function historyOf(commands: unknown, replica: Replica): History {
+function historyOf(commands: unknown, replica: Replica, hasCodec: boolean): History {
   if (typeof commands === "string" || !isIterable(commands)) {
     refuse("commands", "an array or another iterable", commands);
   }
+  const originals: unknown[] = [];
   const entries = Array.from(commands, (command, i): Entry => {
+    if (hasCodec) originals.push(copyData(command)); // `apply` may update it in place
     try {
       return { ...proposal(replica.encode(command)), index: i + 1, term: 1 };
     } catch (cause) {
@@ -106,7 +119,13 @@ function historyOf(commands: unknown, replica: Replica): History {
     }
   });
   if (entries.length === 0) throw new TypeError("commands must have at least one command, got none.");
-  return { start: null, commands: entries, snapshots: new Map(), nameOf: (position) => `commands[${position - 1}]` };
+  return {
+    start: null,
+    commands: entries,
+    originals,
+    snapshots: new Map(),
+    nameOf: (position) => `commands[${position - 1}]`,
+  };
 }
 
 function isIterable(value: unknown): value is Iterable<unknown> {

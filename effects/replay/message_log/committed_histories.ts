@@ -1,14 +1,25 @@
 // Takes the committed commands and the snapshots from a message log, for `checkMachine`.
+import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { History, RecordedSnapshot } from "../../host/machine/history.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { isInstance } from "../../runtime/realm.ts";
+import { decodeEnvelope } from "../../runtime/session/envelope.ts";
+import { isStamped, readStamp, type Stamped } from "../../runtime/session/stamp.ts";
+import { readFormat } from "../../runtime/wire/version.ts";
 import type { Events } from "./events/log_event.ts";
 import { LogFold } from "./fold/log_fold.ts";
 import type { DiskMode } from "./formats/native/log_line.ts";
 import { replayText } from "./read_log.ts";
+
+const MIN_STAMP_TIME = Date.UTC(2000, 0);
+const MIN_REMEMBER_MS = 1_000;
+
+const OF_START_NODE = "it is a log of startNode, whose commands checkMachine cannot read. " +
+  "Pass the option commands, or record the same machine under startHost: see docs/guides/service.md#test-it.";
 
 /** What the nodes of one run have committed and saved, by index. */
 interface Run {
@@ -18,6 +29,10 @@ interface Run {
 
 /** A history for each run, and another one for each snapshot at which a run resumes after lost entries. */
 export function committedHistories(log: string | Bytes | Iterable<string>): readonly History[] {
+  if (typeof log === "string" && /^[^\n{]+$/.test(log)) {
+    throw unusable("it is one line without JSON. If that is a path, read the file and pass its content.");
+  }
+  if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusable(OF_START_NODE);
   const { log: { native }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
   if (native === null) {
     throw unusable(
@@ -25,6 +40,7 @@ export function committedHistories(log: string | Bytes | Iterable<string>): read
     );
   }
   const runs = story.groups.map(({ events }) => foldRun(events, native.disk));
+  if (runs.some(isOfStartNode)) throw unusable(OF_START_NODE);
   const histories = runs.flatMap((run, i) => historiesOf(run, runs.length > 1 ? ` of run ${i + 1}` : ""));
   if (histories.some(({ commands }) => commands.length > 0)) return histories;
   throw unusable(
@@ -69,10 +85,11 @@ function historiesOf({ entries, snapshots }: Run, suffix: string): readonly Hist
     const [first = null, ...others] = snapshots.get(start) ?? [];
     const commands: Entry[] = [];
     const byPosition = new Map([[0, others]]);
-    for (let entry = entries.get((end = start) + 1); entry !== undefined; entry = entries.get(end + 1)) {
-      end = entry.index;
+    const following = entriesAfter(start, entries);
+    end = start + following.length;
+    for (const entry of following) {
       if (isCommand(entry)) commands.push(entry);
-      const taken = snapshots.get(end);
+      const taken = snapshots.get(entry.index);
       if (taken !== undefined) byPosition.set(commands.length, [...byPosition.get(commands.length) ?? [], ...taken]);
     }
     if (first === null && end === 0) continue;
@@ -80,6 +97,28 @@ function historiesOf({ entries, snapshots }: Run, suffix: string): readonly Hist
     histories.push({ start: first, commands, snapshots: byPosition, nameOf });
   }
   return histories;
+}
+
+/** The entries that follow on `index`, up to the first lost one. */
+function entriesAfter(index: number, entries: Run["entries"]): readonly Entry[] {
+  const following: Entry[] = [];
+  for (let entry = entries.get(index + 1); entry !== undefined; entry = entries.get(entry.index + 1)) {
+    following.push(entry);
+  }
+  return following;
+}
+
+/**
+ * `startNode` puts every command into an envelope, and a timestamp before some. A host's binary commands may begin with
+ * the same bytes, so all of them must fit, and each timestamp must be plausible.
+ */
+function isOfStartNode({ entries }: Run): boolean {
+  const commands = [...entries.values()].filter(isCommand).map(({ data }) => data);
+  const isEnvelope = (data: Bytes): boolean => data.length === 0 || E.isRight(decodeEnvelope(data));
+  const isPlausible = ({ data, stamp: { rememberMs, time } }: Stamped): boolean =>
+    time >= MIN_STAMP_TIME && rememberMs >= MIN_REMEMBER_MS && isEnvelope(data);
+  return commands.some(isStamped) &&
+    commands.every((data) => isStamped(data) ? E.exists(isPlausible)(readStamp(data)) : isEnvelope(data));
 }
 
 /** As in the host, which gives the machine neither a membership change nor a new leader's empty entry. */

@@ -3,6 +3,7 @@ import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThro
 import type { HostMachine } from "../../../effects/host/mod.ts";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { captureWarnings } from "../sole_host.ts";
 import {
   type Command,
   commandsOf,
@@ -30,7 +31,11 @@ for (const [name, [create, ...patterns]] of Object.entries(FAULTY)) {
 
 for (const [name, create] of Object.entries(CORRECT)) {
   Deno.test(`checkMachine passes a machine that ${name}`, () => {
+    using warnings = captureWarnings();
     assertEquals(checkMachine(create(), { commands }).commands, commands.length);
+    const hasUncomparedData = /private fields, and a codec that (counts|writes the time|reverses)|replies with errors/
+      .test(name);
+    assertEquals(warnings.length > 0, hasUncomparedData, warnings.join());
   });
 }
 
@@ -57,7 +62,7 @@ Deno.test("the machine determines the type of the commands that checkMachine tak
     1,
   );
   // @ts-expect-error: the machine has no such command
-  checkMachine(machine, { commands: [{ op: "drop" }] });
+  checkMachine(machine, { commands: [{ op: "add" }, { op: "drop" }] });
 });
 
 Deno.test("checkMachine names the first faulty command, whichever fault comes first", () => {

@@ -7,6 +7,7 @@ import { saved } from "../../replay/message_log/recorded_runs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { HostCluster, TEXT_MACHINE, type TextOptions } from "../host_cluster.ts";
+import { captureWarnings } from "../sole_host.ts";
 import { jsonOf } from "./machines.ts";
 
 type Machine = HostMachine<string, string, number>;
@@ -70,9 +71,11 @@ Deno.test("the files of separate processes test a machine, together and alone", 
   }
 });
 
-Deno.test("a short run has no snapshot, so only the count shows that a changed apply would pass", async () => {
+Deno.test("a short run has no snapshot, so checkMachine warns that a changed apply would pass", async () => {
   const log = await record("abcde", { snapshotEvery: Infinity });
+  using warnings = captureWarnings();
   assertEquals(checkMachine(CHANGED, { log }), { state: "abcdE", commands: 5, restores: 6, snapshots: 0 });
+  assertMatch(warnings.join(), /no snapshot.*snapshotEvery/);
 });
 
 Deno.test("the machine gets the indexes of the log", async () => {
@@ -142,13 +145,23 @@ Deno.test("each run of a log starts from the initial state", async () => {
   }
 });
 
+Deno.test("checkMachine skips an entry that was never committed", async () => {
+  const { lines, step } = recordLog();
+  await using cluster = await HostCluster.ledBy1([1, 2, 3], { step, snapshotEvery: 1 });
+  right(await cluster.until(cluster.host(1).propose("a")));
+  cluster.isolated.add(1);
+  void cluster.host(1).propose("b");
+  await cluster.clock.advance(10);
+  assertEquals(checkMachine(TEXT_MACHINE, { log: lines }).state, "a");
+});
+
 Deno.test("a log without a usable command is refused with the reason", async () => {
   assertMatch(errorOf(TEXT_MACHINE, await record("")), /cannot use this log: it has no committed command/);
   assertMatch(
     errorOf(TEXT_MACHINE, ["msg_type:MsgHeartbeat to:2 from:1 term:4"]),
     /cannot use this log: it has no header/,
   );
-  assertMatch(errorOf(TEXT_MACHINE, "logs/node-1.jsonl"), /log/);
+  assertMatch(errorOf(TEXT_MACHINE, "logs/node-1.jsonl"), /a path, read the file/);
   const { lines, step } = recordLog();
   for (const script of ["a", "b"]) await run(script, () => ({ step }));
   assertMatch(errorOf(TEXT_MACHINE, lines), /commits another entry at index 2.*raftfold: test NAME/);

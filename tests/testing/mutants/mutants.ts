@@ -11,6 +11,7 @@ import { FORMING } from "./list/forming.ts";
 import { HOST } from "./list/host.ts";
 import { HOST_FORWARDING } from "./list/host_forwarding.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
+import { MACHINES } from "./list/machines.ts";
 import { PEERS } from "./list/peers.ts";
 import { REPLICATION } from "./list/replication.ts";
 import { REPORTS } from "./list/reports.ts";
@@ -38,4 +39,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...VERSIONS,
   ...HOST,
   ...HOST_FORWARDING,
+  ...MACHINES,
 ];

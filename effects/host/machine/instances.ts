@@ -1,0 +1,175 @@
+// Decides what to compare of two instances whose fields differ. Equal collections or dates of a library often differ in
+// their layout and their caches. But `equals` may look only at an id, and `toJSON` may omit the very field that a snapshot
+// loses. So a class can only excuse certain fields, and whatever else it shows of its instances must still agree.
+import { type Captured, Composite } from "./capture.ts";
+import { classOf, type ClassTraits, INTERNAL_PREFIX } from "./classes.ts";
+import { type Difference, findDifference, type Lens, type Part } from "./difference.ts";
+import { rebuildBoth, type Rebuilt } from "./rebuild.ts";
+
+export interface Tolerance {
+  /** Whether a snapshot has built one of the values. Otherwise both have had the same calls, so little may differ. */
+  readonly isRestored: boolean;
+  /** Gets an excused field, such as `Cart._total`, that may be data rather than a cache. */
+  readonly onDoubt: (field: string) => void;
+}
+
+/** An iterator may never end. */
+const MAX_ITEMS = 2 ** 20;
+
+/** Like `findDifference`, but lets classes excuse differences between their instances. */
+export function findRealDifference(expected: Captured, actual: Captured, tolerance: Tolerance): Difference | null {
+  if (findDifference(expected, actual) === null) return null;
+  return findDifference(expected, actual, lensOf(rebuildBoth(expected, actual), tolerance));
+}
+
+function lensOf(rebuilt: ReadonlyMap<Composite, Rebuilt>, tolerance: Tolerance): Lens {
+  return {
+    partsOf(expected, actual) {
+      const [one, other] = [rebuilt.get(expected), rebuilt.get(actual)];
+      const isOneClass = Object.getPrototypeOf(expected.source) === Object.getPrototypeOf(actual.source);
+      if (!one || !other || one.object === other.object || !isOneClass || !describesItself(expected)) return null;
+      return orNull(() =>
+        partsToCompare(
+          differingFields(expected, actual).filter((field) => !isLazyCache(field, one, other)),
+          one,
+          other,
+          expected.kind,
+          tolerance,
+        )
+      );
+    },
+    summaryOf(value) {
+      const instance = rebuilt.get(value);
+      if (instance === undefined || !describesItself(value)) return value;
+      const { items } = classOf(value.source);
+      return orNull(() => items === undefined ? resultOf(instance, "toJSON") : itemsOf(instance, items, true));
+    },
+  };
+}
+
+function describesItself({ access, source }: Composite): boolean {
+  const { conversions, equality, items } = classOf(source);
+  return access === "field" && (equality !== undefined || items !== undefined || conversions.includes("toJSON"));
+}
+
+/** The fields without an excuse, and what stands in for the others. */
+function partsToCompare(
+  fields: readonly Part[],
+  one: Rebuilt,
+  other: Rebuilt,
+  className: string,
+  { isRestored, onDoubt }: Tolerance,
+): readonly Part[] {
+  if (fields.length === 0) return [];
+  const traits = classOf(one.object);
+  const { equality, items } = traits;
+  const hasJson = traits.conversions.includes("toJSON");
+  const accepted = equality === undefined ? null : fieldsAcceptedBy(equality, one.object, other.object);
+  // The equality of a collection may compare its plain items by identity, so its refusal proves nothing.
+  const isValueCollection = equality !== undefined && items !== undefined;
+  if (equality !== undefined && accepted === null && !isValueCollection) return fields;
+  const isCertain = items !== undefined || (accepted !== null && hasJson);
+  if (!isCertain && !isRestored) return fields;
+
+  const excused = fields.filter(({ actual, expected, key }) => {
+    if (accepted?.has(key)) return true;
+    if (!INTERNAL_PREFIX.test(String(key))) return false;
+    if (isValueCollection || isOneObject(expected, actual)) return true;
+    return isRestored && !traits.exposedFields.includes(String(key));
+  });
+  if (excused.length === 0) return fields;
+  const names = excused.map(({ key }) => String(key));
+  const parts = fields.filter((field) => !excused.includes(field));
+  if (items !== undefined) {
+    const [expected, actual] = [one, other].map((instance) => itemsOf(instance, items, accepted !== null));
+    parts.push({ access: "items", key: null, expected, actual });
+  }
+  const members = isValueCollection
+    ? []
+    : [...traits.conversions, ...isCertain ? accessorsOf(traits, names) : traits.accessors];
+  parts.push(...members.flatMap((name) => resultsOf(name, one, other)));
+  if (!isCertain) onDoubt(`${className}.${names[0]}`);
+  return parts;
+}
+
+function differingFields(expected: Composite, actual: Composite): readonly Part[] {
+  const [ours, theirs] = [expected, actual].map(({ keys, values }) => new Map(keys.map((key, i) => [key, values[i]])));
+  return [...new Set([...expected.keys, ...actual.keys])]
+    .map((key): Part => ({ access: "field", key, expected: ours.get(key), actual: theirs.get(key) }))
+    .filter((field) => findDifference(field.expected, field.actual) !== null);
+}
+
+/** Whether one instance lacks the field's value, but computes it when its accessors are read. */
+function isLazyCache({ actual, expected, key }: Part, one: Rebuilt, other: Rebuilt): boolean {
+  const isEmpty = (value: unknown): boolean => value === null || value === undefined;
+  if (isEmpty(expected) === isEmpty(actual)) return false;
+  const { captureResult, object } = isEmpty(expected) ? one : other;
+  for (const name of classOf(object).accessors) {
+    orNull(() => memberOf(object, name));
+    const computed: unknown = Reflect.get(object, String(key));
+    if (!isEmpty(computed)) return findDifference(expected ?? actual, captureResult(computed)) === null;
+  }
+  return false;
+}
+
+/** Such an object belongs to the library, as a locale with its caches does. */
+function isOneObject(expected: Captured, actual: Captured): boolean {
+  return expected instanceof Composite && actual instanceof Composite && expected.source === actual.source;
+}
+
+/** The fields that the method `equality` reads, or null unless it finds the instances equal. */
+function fieldsAcceptedBy(equality: string, one: object, other: object): ReadonlySet<unknown> | null {
+  const read = new Set<unknown>();
+  const observed = new Proxy(one, {
+    get(target, key, receiver) {
+      read.add(key);
+      return Reflect.get(target, key, receiver);
+    },
+  });
+  return orNull(() => memberOf(observed, equality, other)) === true ? read : null;
+}
+
+/** The accessors that expose one of `fields`, as `total` and `getTotal` do for `_total`. */
+function accessorsOf({ accessors }: ClassTraits, fields: readonly string[]): readonly string[] {
+  const stems = fields.map((field) => field.replace(INTERNAL_PREFIX, "").toLowerCase());
+  return accessors.filter((name) => stems.includes(name.replace(/^(get|is|has)(?=[A-Z])/, "").toLowerCase()));
+}
+
+/** An accessor that throws, or whose result changes by itself, such as an age, is left out. */
+function resultsOf(name: string, one: Rebuilt, other: Rebuilt): readonly Part[] {
+  const results = (): readonly Captured[] => [one, other, one].map((instance) => resultOf(instance, name));
+  const [expected, actual, again] = name === "toJSON" ? results() : orNull(results) ?? [];
+  return findDifference(expected, again) === null ? [{ access: "field", key: name, expected, actual }] : [];
+}
+
+function resultOf({ captureResult, object }: Rebuilt, name: string): Captured {
+  return captureResult(memberOf(object, name));
+}
+
+function itemsOf({ captureResult, object }: Rebuilt, method: string | symbol, ignoresOrder: boolean): Captured {
+  const items: unknown[] = [];
+  const listed = Object(memberOf(object, method));
+  for (const item of method === Symbol.iterator ? { [Symbol.iterator]: () => listed } : listed) {
+    if (items.push(item) > MAX_ITEMS) throw new RangeError("The collection has too many items.");
+  }
+  // The order of a `Map` or a `Set` of Immutable.js depends on its history.
+  const isHashed = "@@__IMMUTABLE_ITERABLE__@@" in object && !("@@__IMMUTABLE_ORDERED__@@" in object);
+  if (isHashed && "@@__IMMUTABLE_KEYED__@@" in object) return captureResult(new Map(items as [unknown, unknown][]));
+  const isSetLike = "has" in object && !("indexOf" in object);
+  return captureResult(isHashed || (ignoresOrder && isSetLike) ? new Set(items) : items);
+}
+
+/** Reads a getter or calls a method of the class. A function in a field could be bound to the machine's own object. */
+function memberOf(object: object, key: string | symbol, ...args: readonly unknown[]): unknown {
+  const member: unknown = Reflect.get(Object.getPrototypeOf(object), key, object);
+  return typeof member === "function" ? member.apply(object, args) : member;
+}
+
+/** A rebuilt instance lacks its `#private` fields, so its methods may throw. It then excuses nothing. */
+function orNull<A>(work: () => A): A | null {
+  try {
+    return work();
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,110 @@
+// Tries a machine on the snapshots that real nodes have taken, perhaps with an earlier release of it.
+import * as E from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import { capture } from "./capture.ts";
+import { type Checkpoint, Copy, type Subject } from "./copy.ts";
+import { findDifference, findMissingField } from "./difference.ts";
+import type { RecordedSnapshot } from "./history.ts";
+import { compare, follow, type Mismatch, REFERENCE_SETTING, type Trace } from "./runs.ts";
+
+/** Running from every snapshot to the end would take quadratic time. The other runs end at the next snapshot. */
+const MAX_RUNS_TO_END = 8;
+
+interface RecordedMismatch {
+  readonly mismatch: Mismatch;
+  readonly snapshot: RecordedSnapshot;
+}
+
+/** A checkpoint at which nodes have taken snapshots. Equal ones are listed once. */
+interface RecordedPoint {
+  readonly position: number;
+  readonly checkpoint: Checkpoint;
+  readonly snapshots: readonly RecordedSnapshot[];
+}
+
+/** Compares the reference with the snapshots of real nodes. Returns the first one that differs. */
+export function compareRecorded(
+  subject: Subject,
+  trace: Trace,
+  end: number,
+): (RecordedMismatch & { readonly rival: RecordedSnapshot | undefined }) | null {
+  let matched = 0;
+  for (const { checkpoint, position, snapshots } of recordedPoints(subject, trace, end)) {
+    const outcomes = snapshots.map((snapshot) => ({
+      snapshot,
+      what: compare(() => restoredCopy(subject, snapshot.data).differenceFrom(checkpoint)),
+    }));
+    for (const { snapshot, what } of outcomes) {
+      if (what === null) continue;
+      const rival = outcomes.find((other) => JSON.stringify(other.what) !== JSON.stringify(what))?.snapshot;
+      return { mismatch: { position, matched, what }, snapshot, rival };
+    }
+    matched = position;
+  }
+  return null;
+}
+
+/** Applies the commands after each snapshot to it, as a node does that restarts with this machine. */
+export function continueRecorded(subject: Subject, trace: Trace, end: number): RecordedMismatch | null {
+  const points = recordedPoints(subject, trace, end);
+  const stride = Math.ceil(points.length / MAX_RUNS_TO_END);
+  for (const [i, { position, snapshots }] of points.entries()) {
+    const until = i % stride === 0 ? end : points[i + 1]?.position ?? end;
+    for (const snapshot of snapshots) {
+      const copy = restoredCopy(subject, snapshot.data);
+      const mismatch = follow(
+        copy,
+        trace,
+        position,
+        until,
+        (checkpoint) => compare(() => copy.differenceFrom(checkpoint)),
+      );
+      if (mismatch !== null) return { mismatch, snapshot };
+    }
+  }
+  return null;
+}
+
+/**
+ * Finds a field that this machine's snapshots have, and a recorded one lacks. Both are restored first, so that a cache
+ * which no snapshot holds does not count.
+ */
+export function findLackingField(
+  subject: Subject,
+  trace: Trace,
+): { readonly path: string; readonly snapshot: RecordedSnapshot } | null {
+  for (const { checkpoint, snapshots } of recordedPoints(subject, trace, trace.end)) {
+    for (const snapshot of snapshots) {
+      // The view may hide a part of the state because it cannot be read.
+      const path = E.tryCatch(() => lackingPath(subject, checkpoint.snapshot, snapshot.data), String);
+      if (E.isRight(path) && path.right !== null) return { path: `state${path.right}`, snapshot };
+    }
+  }
+  return null;
+}
+
+function lackingPath(subject: Subject, own: Bytes, recorded: Bytes): string | null {
+  if (equalBytes(own, recorded)) return null;
+  const expected = capture(restoredCopy(subject, own).replica.state).root;
+  const { replica } = restoredCopy(subject, recorded);
+  const actual = capture(replica.state).root;
+  const missing = findMissingField(expected, actual);
+  if (missing !== null) return missing;
+  const hasDecodeAddedDefault = replica.save().length > recorded.length;
+  return hasDecodeAddedDefault ? findDifference(expected, actual)?.path ?? null : null;
+}
+
+function recordedPoints({ history }: Subject, trace: Trace, end: number): readonly RecordedPoint[] {
+  return [...trace.checkpoints].flatMap(([position, checkpoint]) => {
+    const all = history.snapshots.get(position) ?? [];
+    const snapshots = all.filter((one, i) => i === all.findIndex(({ data }) => equalBytes(data, one.data)));
+    return position > end || snapshots.length === 0 ? [] : [{ position, checkpoint, snapshots }];
+  });
+}
+
+function restoredCopy(subject: Subject, snapshot: Bytes): Copy {
+  const copy = new Copy({ ...subject, history: { ...subject.history, start: null } }, REFERENCE_SETTING);
+  copy.restore(snapshot);
+  return copy;
+}

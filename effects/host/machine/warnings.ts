@@ -1,0 +1,75 @@
+// Finds what a passed check has left open. A correct machine can cause each of these warnings, so none is a fault.
+import { equalBytes } from "../../runtime/bytes.ts";
+import { logCodec } from "../shell/machine_codecs.ts";
+import { orThrow } from "../shell/replica.ts";
+import { capture } from "./capture.ts";
+import { Copy, type Subject } from "./copy.ts";
+import { RELEASE_ADVICE } from "./describe_fault.ts";
+import { findDifference } from "./difference.ts";
+import { findLackingField } from "./recorded.ts";
+import { compare, follow, REFERENCE_SETTING, type Trace } from "./runs.ts";
+
+export function warningsOf(subject: Subject, trace: Trace): string[] {
+  return [describeUncompared, describeHiddenField, describeCommandCodec].flatMap((describe) =>
+    describe(subject, trace) ?? []
+  );
+}
+
+export function changesState({ checkpoints }: Trace): boolean {
+  const [first, ...later] = checkpoints.values();
+  return later.some(({ seen, snapshot }) =>
+    findDifference(first.seen.root, seen.root) !== null || (seen.mayHideData && !equalBytes(first.snapshot, snapshot))
+  );
+}
+
+function describeUncompared({ uncompared, view }: Subject, { checkpoints, replies }: Trace): string | null {
+  const fields = new Set(uncompared);
+  // No snapshot stands in for the private data of a reply or a view.
+  for (const { privateClass } of replies.values()) {
+    if (privateClass !== undefined) fields.add(`the private data of ${privateClass} in replies`);
+  }
+  for (const { seen: { privateClass } } of view === undefined ? [] : checkpoints.values()) {
+    if (privateClass !== undefined) fields.add(`the private data of ${privateClass} in view(state)`);
+  }
+  if (fields.size === 0) return null;
+  return `It could not compare ${[...fields].join("; ")}. Let replies and the option view return plain data.`;
+}
+
+function describeHiddenField(subject: Subject, trace: Trace): string | null {
+  const found = subject.view === undefined ? null : findLackingField(subject, trace);
+  if (found === null) return null;
+  const { path, snapshot: { index, node } } = found;
+  return `view hides ${path}, which the snapshot of node ${node} at entry ${index} lacks. ` +
+    `Nodes that start from different snapshots may differ in it. ${RELEASE_ADVICE}`;
+}
+
+/** Runs a copy on the commands as they were given, wherever the codec changes them. */
+function describeCommandCodec(subject: Subject, trace: Trace): string | null {
+  const { history: { commands, nameOf, originals = [] }, machine } = subject;
+  const codec = logCodec("commandCodec", machine.commandCodec);
+  const changed = new Map<number, unknown>();
+  for (const [i, original] of originals.entries()) {
+    const decoded = orThrow("The command", codec.decode(commands[i].data));
+    if (findDifference(capture(original).root, capture(decoded).root) !== null) {
+      changed.set(commands[i].index, original);
+    }
+  }
+  if (changed.size === 0) return null;
+  const apply: typeof machine.apply = (state, command, index) =>
+    machine.apply(state, changed.has(index) ? changed.get(index) : command, index);
+  const { commandCodec, initial, stateCodec } = machine;
+  const copy = new Copy({ ...subject, machine: { initial, apply, commandCodec, stateCodec } }, REFERENCE_SETTING);
+  copy.restore(copy.replica.save()); // as after any codec, instances may have other internal fields
+  const advice = "Unless that is intended, let it keep every field with its type.";
+  try {
+    const mismatch = follow(copy, trace, 0, trace.end, (checkpoint) => compare(() => copy.differenceFrom(checkpoint)));
+    if (mismatch === null) return null;
+    const { position, what } = mismatch;
+    const effect = what.type === "differs"
+      ? `${what.difference.path} is ${what.difference.expected} with it, and ${what.difference.actual} without it`
+      : `the machine throws ${what.error} without it`;
+    return `The commandCodec changes a result: after ${nameOf(position)}, ${effect}. ${advice}`;
+  } catch {
+    return `The commandCodec changes the state: without it, view throws. ${advice}`;
+  }
+}

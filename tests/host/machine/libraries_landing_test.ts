@@ -1,0 +1,30 @@
+// `checkMachine` with real libraries, and its warnings.
+import { assertMatch } from "@std/assert";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { ROOT } from "../../examples/manual.ts";
+import { runDeno } from "../../support/process.ts";
+import { VERDICTS } from "./library_machines.ts";
+import { commandsOf, storing } from "./machines.ts";
+import { verdictOf } from "./verdict.ts";
+
+const commands = commandsOf(50);
+
+for (const [name, [create, verdict]] of Object.entries(VERDICTS)) {
+  Deno.test(`checkMachine gives the right verdict on ${name}`, () => {
+    assertMatch(verdictOf(create(), { commands }), verdict);
+  });
+}
+
+Deno.test("checkMachine does not blame the snapshot for a random choice that it cannot control", () => {
+  const random = seededRandom(1);
+  for (let run = 0; run < 60; run++) {
+    assertMatch(verdictOf(storing(() => random.next() < 0.5), { commands }), /^fails.*data outside the state/);
+  }
+});
+
+Deno.test("checkMachine warns if a global is frozen", async () => {
+  const program = `import { checkMachine } from "./effects/replay/message_log/mod.ts";
+    Object.freeze(Math);
+    checkMachine({ initial: 0, apply: (sum, n) => [sum + n, null] }, { commands: [1] });`;
+  assertMatch((await runDeno(["eval", program], { cwd: ROOT })).stderr, /could not vary Math\.random/);
+});
