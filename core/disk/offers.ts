@@ -1,10 +1,11 @@
 // What a leader concludes about a member that needs a snapshot and may have no room for it.
 //
-// A member lacks room if it says so, or if its free space is less than the snapshot needs. Until such a member has accepted
-// this leader's snapshot, it does not count for the quorum of a change, and each failed offer is followed by a pause.
+// A member lacks room if it says so, or if its free space is less than the snapshot needs. Each failed offer is then followed
+// by a pause. A member is tight if its room may not suffice for the load. It then counts for the quorum of a change only
+// once it has loaded its snapshot.
 import { type Space, withReserve } from "./reserve.ts";
-import { NO_ROOM_DELAY_MS, offerDelayMs } from "./retries.ts";
-import { missingRoom } from "./snapshots.ts";
+import { NO_ROOM_DELAY_MS, offerDelayMs, remakeDelayMs } from "./retries.ts";
+import { loadSurelyFits, MAX_EXTRAPOLATED_FACTOR, missingRoom } from "./snapshots.ts";
 
 /** A state that has shrunk to this share of its size may fit where it did not. */
 const SHRUNK_SHARE = 0.9;
@@ -20,26 +21,67 @@ function lacksRoom({ space, waitsForRoom }: RoomReport, bytes: number): boolean 
   return waitsForRoom || (space !== undefined && missingRoom(withReserve(space, bytes), bytes, 0, true) > 0);
 }
 
+/** The sizes of this node's state, and of its latest snapshot, which is 0 if it has had none. */
+export interface Sizes {
+  readonly stateBytes: number;
+  readonly snapshotBytes: number;
+}
+
+/** The sizes to assume if only that of the snapshot is known. */
+export function sizesFromSnapshot(snapshotBytes: number): Sizes {
+  return { snapshotBytes, stateBytes: MAX_EXTRAPOLATED_FACTOR * snapshotBytes };
+}
+
+/** Whether a load may fill a member's volume. A member accepts a snapshot with much less room than this. */
+export function isTight({ space, waitsForRoom }: RoomReport, { snapshotBytes, stateBytes }: Sizes): boolean {
+  const size = snapshotBytes > 0 ? snapshotBytes : stateBytes;
+  return waitsForRoom || (space !== undefined && !loadSurelyFits(withReserve(space, stateBytes), size, stateBytes));
+}
+
 /** What a leader knows of a member. */
 export interface MemberProgress extends RoomReport {
   readonly applied: number;
+  /** The first applied index that it has reported in this term, or infinity. */
+  readonly firstApplied: number;
   readonly match: number;
-  /** Whether it has accepted a snapshot from this leader, which is in transit or from which the log continues. */
-  readonly hasAccepted: boolean;
+  /** The index of the last snapshot that this leader has offered it, or 0. */
+  readonly offered: number;
   /** Whether it has connected since its report. It may have restarted on another volume. */
   readonly isReportDue: boolean;
 }
 
+export interface LeaderProgress extends Sizes {
+  readonly compacted: number;
+  /** The last index when the term began. No snapshot of an earlier leader exceeds it. */
+  readonly inherited: number;
+}
+
 /**
- * Whether a member needs a snapshot, because the leader's log is `compacted` up to that index, and may have no room for
- * it. Such a member answers its leader, but takes no entries. One that is receiving or loading a snapshot is not stranded.
+ * Whether a member may have a snapshot to load, and no room for that. It acknowledges a snapshot before the load, and takes
+ * no entries after a failed one, so only its applied index proves that it can serve a quorum.
  */
-export function isStranded(member: MemberProgress, compacted: number, stateBytes: number): boolean {
-  const { applied, hasAccepted, isReportDue, match, waitsForRoom } = member;
-  if (applied >= compacted) return false;
-  // A member whose load has failed has acknowledged the snapshot, so only its report reveals it.
-  if (hasAccepted || match >= compacted) return waitsForRoom;
-  return isReportDue || lacksRoom(member, stateBytes);
+export function isStranded(member: MemberProgress, leader: LeaderProgress): boolean {
+  const { applied, firstApplied, isReportDue, match, offered, waitsForRoom } = member;
+  // Under load, a healthy member's report may be older than the last compaction.
+  const needsSnapshot = applied < offered || (applied < leader.compacted && (match < leader.compacted || waitsForRoom));
+  if (needsSnapshot) return isReportDue || isTight(member, leader);
+  const mayLoadEarlierSnapshot = applied < leader.inherited && applied <= firstApplied;
+  return mayLoadEarlierSnapshot && isTight(member, leader);
+}
+
+/** A node's snapshot file, which it offers until its log no longer continues from it. */
+export interface KeptFile {
+  readonly size: number;
+  readonly ageMs: number;
+  /** The size of the state when the file was made. */
+  readonly stateBytes: number;
+}
+
+/** Whether a new snapshot may fit where `file` does not. If `stateBytes` is unknown, only making one shows that. */
+export function mayHaveShrunk(file: KeptFile, stateBytes: number | undefined): boolean {
+  return stateBytes === undefined
+    ? file.ageMs >= remakeDelayMs(file.size)
+    : stateBytes < file.stateBytes * SHRUNK_SHARE;
 }
 
 /** The last of a series of offers to one member that have all failed. */

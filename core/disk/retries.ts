@@ -29,3 +29,11 @@ export function offerDelayMs(earlierFailures: number, size: number): number {
   const limitMs = Math.min(Math.max(NO_ROOM_DELAY_MS, size / OFFERED_BYTES_PER_MS), MAX_OFFER_DELAY_MS);
   return Math.min(FIRST_OFFER_DELAY_MS * 2 ** earlierFailures, limitMs);
 }
+
+const MIN_REMAKE_DELAY_MS = 60_000;
+const REMADE_BYTES_PER_MS = 100;
+
+/** How long a leader offers one file of `size` bytes to a member without room, if it cannot measure its state. */
+export function remakeDelayMs(size: number): number {
+  return Math.max(MIN_REMAKE_DELAY_MS, size / REMADE_BYTES_PER_MS);
+}

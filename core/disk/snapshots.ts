@@ -19,7 +19,7 @@ const RESTORE_FACTOR = 1.1;
 const COPY_FACTOR = 2;
 
 /** The first part of a snapshot may not be typical, so a failed load is extrapolated to this factor at most. */
-const MAX_EXTRAPOLATED_FACTOR = 4;
+export const MAX_EXTRAPOLATED_FACTOR = 4;
 
 /** No known state takes this much per byte of its snapshot. */
 const IMPLAUSIBLE_FACTOR = 8;
@@ -85,6 +85,11 @@ export function missingRoom(
   failed: FailedLoad | null = null,
 ): number {
   return Math.max(0, size * (isDurable ? minRestoreFactor(failed) : 1) - received - usableRoom(disk));
+}
+
+/** Whether a disk holds a snapshot's file beside the loaded state, which takes `stateBytes` on another node. */
+export function loadSurelyFits(disk: Volume, size: number, stateBytes: number): boolean {
+  return usableRoom(disk) >= size + Math.max(COPY_FACTOR * size, MARGIN * stateBytes);
 }
 
 /**

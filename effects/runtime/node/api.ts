@@ -214,12 +214,16 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { changeRequests, context: { engine }, network, requests } = this.#node;
+    const { changeRequests, context: { engine }, membership, network, requests } = this.#node;
     return this.#answered(pipe(
       TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
       TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
       TE.flatMap(() => () => changeRequests.change(changes, this.#afterListening(options))),
-      TE.mapLeft((error) => explainRejection(error, engine.node.configuration, changes)),
+      TE.mapLeft((error) =>
+        isRejected(error, "InvalidChange")
+          ? explainRejection(error, engine.node.configuration, changes, membership.awaitedVoters(changes))
+          : error
+      ),
     ));
   }
 

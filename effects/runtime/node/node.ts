@@ -208,7 +208,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
-    const offers = new SnapshotOffers({ ...context, cluster, disk, probes });
+    const offers = new SnapshotOffers({ ...context, applier, cluster, disk, machine, probes });
     const onOutrun = (): void => void this.leadership.notify({ type: "SnapshotOutrun" });
     const snapshots = this.snapshots = new MachineSnapshots(
       { ...context, applier, disk, machine, network, offers, onOutrun },

@@ -4,6 +4,8 @@ import {
   type FailedOffer,
   failuresBefore,
   isStranded,
+  type LeaderProgress,
+  mayHaveShrunk,
   type MemberProgress,
   pausesOffers,
   type RoomReport,
@@ -20,27 +22,40 @@ Deno.test("the pause between offers doubles, up to a second per megabyte, betwee
   assertEquals([5e6, 6e6, 299e6, 1e12].map((size) => offerDelayMs(10_000, size)), [5_000, 6_000, 299_000, 300_000]);
 });
 
-Deno.test("a member is stranded only if it needs a snapshot, and may have no room for it", () => {
-  const flags = { hasAccepted: false, isReportDue: false, waitsForRoom: false };
-  const stranded = { ...flags, applied: 9, match: 9, space: volume(5_000) };
-  const rows: readonly (readonly [changes: Partial<MemberProgress>, isStranded: boolean])[] = [
+Deno.test("a member is stranded only if it has yet to load a snapshot, and may have no room for it", () => {
+  const flags = { isReportDue: false, waitsForRoom: false };
+  const member = { ...flags, applied: 9, firstApplied: 9, match: 9, offered: 0, space: volume(5_000) };
+  const leader = { compacted: 10, inherited: 5, snapshotBytes: 2_000, stateBytes: 2_000 };
+  const rows: readonly (readonly [changes: Partial<MemberProgress & LeaderProgress>, isStranded: boolean])[] = [
     [{}, true],
     [{ applied: 10 }, false],
     [{ match: 10 }, false],
-    [{ hasAccepted: true }, false],
-    [{ space: volume(5_899) }, true],
-    [{ space: volume(5_900) }, false],
+    [{ match: 12, offered: 12 }, true],
+    [{ match: 30, offered: 12, applied: 12, compacted: 20 }, false],
+    [{ match: 12, compacted: 0, inherited: 12 }, true],
+    [{ match: 12, compacted: 0, inherited: 12, firstApplied: 8 }, false],
+    [{ match: 12, compacted: 0, inherited: 12, space: volume(9_000) }, false],
+    [{ space: volume(6_399) }, true],
+    [{ space: volume(6_400) }, false],
+    [{ space: volume(6_400), stateBytes: 4_000 }, true],
+    [{ snapshotBytes: 0 }, true],
     [{ space: undefined }, false],
     [{ space: volume(9_000), isReportDue: true }, true],
-    [{ hasAccepted: true, isReportDue: true }, false],
     [{ match: 10, isReportDue: true }, false],
     [{ waitsForRoom: true, space: volume(9_000) }, true],
-    [{ waitsForRoom: true, match: 10, hasAccepted: true, space: undefined }, true],
+    [{ waitsForRoom: true, match: 10, space: undefined }, true],
     [{ waitsForRoom: true, applied: 10 }, false],
   ];
   for (const [changes, expected] of rows) {
-    assertEquals(isStranded({ ...stranded, ...changes }, 10, 5_000), expected, JSON.stringify(changes));
+    assertEquals(isStranded({ ...member, ...changes }, { ...leader, ...changes }), expected, JSON.stringify(changes));
   }
+});
+
+Deno.test("a file is replaced once the state has shrunk by a tenth, or by its age if the state has no size", () => {
+  const file = { size: 10e6, ageMs: 100_000, stateBytes: 1_000 };
+  assertEquals([900, 899, undefined].map((bytes) => mayHaveShrunk(file, bytes)), [false, true, true]);
+  assertEquals(mayHaveShrunk({ ...file, ageMs: 99_999 }, undefined), false);
+  assertEquals(mayHaveShrunk({ ...file, size: 1, ageMs: 59_999 }, undefined), false);
 });
 
 Deno.test("offers pause only while the snapshot still cannot fit, or after a stream", () => {

@@ -14,7 +14,7 @@ import type { LeaderCall } from "./leader_call.ts";
 import type { TransferParts } from "./request_transfer.ts";
 
 export interface BeforeChangeParts extends PollParts, TransferParts {
-  readonly membership: Pick<Membership<never>, "catchUp" | "change">;
+  readonly membership: Pick<Membership<never>, "awaitedVoters" | "catchUp" | "change">;
 }
 
 /** Whether `changes` make `leader` a learner, and leave a voter that could take over. */

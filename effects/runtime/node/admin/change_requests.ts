@@ -28,6 +28,9 @@ interface PendingChange {
   hasSkipped: boolean;
 }
 
+/** A forwarded change is repeated only if this many times the last attempt remain, so that its answer arrives in time. */
+const ATTEMPT_MARGIN = 1.25;
+
 export class ChangeRequests {
   readonly #parts: ChangeRequestsParts;
   readonly #pending = new Set<PendingChange>();
@@ -110,7 +113,7 @@ export class ChangeRequests {
           if (!isRetry) call = new LeaderCall(this.#parts, options);
         } else leader = O.toUndefined(engine.node.lead) ?? leader;
       }
-      const outcome = await this.#submit(changes, leader, call);
+      const outcome = await this.#submitWhileLoading(changes, leader, call);
       if (E.isRight(outcome)) return E.right(leader);
       const error = outcome.left;
       const isLost = leader !== identity.id && (error.type === "Unknown" || isRejected(error, "NoLeader"));
@@ -136,6 +139,27 @@ export class ChangeRequests {
       if (E.isLeft(added)) return added;
     }
     return await planTransfer(this.#parts, changes, leader, call);
+  }
+
+  /**
+   * Repeats a change that is rejected because a voter has yet to load its snapshot. A leader does not know the deadline of
+   * a forwarded change, so it must not wait that long itself: the change could take effect after its caller has given up.
+   */
+  async #submitWhileLoading(
+    changes: MemberChanges,
+    leader: NodeId,
+    call: LeaderCall,
+  ): Promise<Either<ProposeError, unknown>> {
+    const { clock, identity, membership } = this.#parts;
+    const isAwaiting = (): boolean => membership.awaitedVoters(changes).length > 0;
+    for (;;) {
+      const [beganAt, wasAwaiting] = [clock.now(), isAwaiting()];
+      const outcome = await this.#submit(changes, leader, call);
+      if (E.isRight(outcome) || !isRejected(outcome.left, "InvalidChange")) return outcome;
+      const attemptMs = leader === identity.id ? 0 : ATTEMPT_MARGIN * (clock.now() - beganAt);
+      const mayRepeat = (wasAwaiting || isAwaiting()) && await call.pause() && call.remaining.timeoutMs > attemptMs;
+      if (!mayRepeat) return outcome;
+    }
   }
 
   #submit(changes: MemberChanges, leader: NodeId, call: LeaderCall): Promise<Either<ProposeError, unknown>> {

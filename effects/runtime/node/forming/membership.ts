@@ -17,6 +17,7 @@ import {
   NO_HISTORY,
   tickHistory,
 } from "../../../../core/forming/voters.ts";
+import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { wait } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -111,7 +112,32 @@ export class Membership<Reply> {
     const caughtUp = await this.catchUp(changes, left);
     if (E.isLeft(caughtUp)) return caughtUp;
     const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
-    return await this.#replicate(this.#final(changes), update, left, this.#quorumCheck(changes), isDone);
+    const keepsQuorum = this.#quorumCheck(changes);
+    let isHeldBack = false;
+    const isSafe = (): boolean => {
+      const isKept = keepsQuorum();
+      const awaited = isKept ? [] : this.awaitedVoters(changes);
+      for (const id of awaited) this.#parts.probes.refresh(id);
+      isHeldBack = awaited.length > 0 || (isHeldBack && !isKept);
+      return isKept;
+    };
+    const outcome = await this.#replicate(this.#final(changes), update, left, isSafe, isDone);
+    // A change that was held back has not been proposed, so its outcome is known even at the deadline.
+    const hasExpired = isHeldBack && E.isLeft(outcome) && outcome.left.type === "Timeout";
+    return hasExpired ? E.left(this.#parts.requests.rejected("InvalidChange")) : outcome;
+  }
+
+  /** The running voters that must load a snapshot before the change has a quorum. None if waiting for them cannot help. */
+  awaitedVoters(changes: MemberChanges): readonly NodeId[] {
+    const { clock, cluster, engine: { node: { configuration, id: self } }, offers } = this.#parts;
+    if (changes.force === true) return [];
+    const { voters } = configurationAfter(configuration, changes);
+    // Followers hear each other only through their probes.
+    const running = voters.filter((id) => id === self || clock.now() - cluster.heardAt(id) < 3 * PROBE_INTERVAL_MS);
+    const stranded = running.filter((id) => offers.isStranded(id));
+    const hasQuorumWithout = (absent: readonly NodeId[]): boolean =>
+      keepsLiveQuorum(configuration.voters, voters, (id) => running.includes(id) && !absent.includes(id));
+    return hasQuorumWithout([]) && !hasQuorumWithout(stranded) ? stranded : [];
   }
 
   /** Adds the new voters as learners, and waits until they may be promoted. */
@@ -316,17 +342,30 @@ export function isInEffect(
 // Checks the arguments of a membership change, and explains a rejection.
 
 /** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
-export function explainRejection(error: ProposeError, current: ConfigurationIds, changes: MemberChanges): ProposeError {
+export function explainRejection(
+  error: ProposeError,
+  current: ConfigurationIds,
+  changes: MemberChanges,
+  awaited: readonly NodeId[],
+): ProposeError {
   if (error.type !== "Rejected" || error.reason !== "InvalidChange") return error;
   const { voters } = configurationAfter(current, changes);
   const unknown = changes.promote?.find((id) => !current.voters.includes(id) && !current.learners.includes(id));
   if (unknown !== undefined) return { ...error, message: `Cannot promote node ${unknown}: it is not a member.` };
   if (voters.length === 0) return { ...error, message: "A cluster must keep at least one voter." };
   if (changes.force) return error;
+  if (awaited.length > 0) {
+    const message = `The change would lose the quorum: the resulting voters (${voters.join(", ")}) depend on ` +
+      `${
+        awaited.map((id) => `node ${id}`).join(" or ")
+      }, which is behind, and may have no room for the snapshot that ` +
+      "it needs. Wait until it has loaded that snapshot, or enlarge its volume, and repeat the change.";
+    return { ...error, message };
+  }
   const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +
     `(${voters.join(", ")}). Start or remove the unreachable members first, or force the change. ` +
     "A voter that has no room for the snapshot that it needs counts as unreachable. " +
-    "So does one with little room, until it has accepted that snapshot.";
+    "So does one with little room, until it has loaded that snapshot.";
   return { ...error, message };
 }
 

@@ -4,6 +4,7 @@
 // A snapshot is normally a file. If the volume has no room for it, a backup or a follower gets a stream instead.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { mayHaveShrunk } from "../../../../core/disk/offers.ts";
 import { isAmple } from "../../../../core/disk/reserve.ts";
 import { FAILED_SNAPSHOT_DELAY_MS, MAX_STREAM_IDLE_MS, NO_ROOM_DELAY_MS } from "../../../../core/disk/retries.ts";
 import { fileFits, streamFillsDisk } from "../../../../core/disk/snapshots.ts";
@@ -73,7 +74,9 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
    * False if restoring `#latest` has deleted its file. A tick must not open the file to learn that: while the data
    * directory is being deleted, the failure would stop a node that may hold the last copy of the data.
    */
-  #hasFile: boolean;
+  #hasFile = false;
+  /** When this node got the file of `#latest`, and the size of the state at that time. */
+  #origin = { at: 0, stateBytes: 0 };
   /** The earliest time for an automatic retry after a failed snapshot. */
   #retryAt = 0;
   readonly #sending = new Map<NodeId, EntryId>();
@@ -100,9 +103,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       ...parts,
       runAtRest: (work) => this.#atRest(work).catch((error) => this.failed(error)),
     });
-    this.#latest = made;
-    if (O.isSome(made)) parts.disk.snapshotBytes = this.#storedBytes(made.value);
-    this.#hasFile = parts.disk.snapshotBytes > 0;
+    if (O.isSome(made)) this.#adopt(made.value);
   }
 
   /** True unless a snapshot is in progress or has failed recently. */
@@ -148,7 +149,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Closes abandoned streams, and deletes a snapshot file that has become useless or takes up scarce space. */
   tick(): void {
-    const { applier, clock, disk, engine: { node }, logger, machine: { durability }, storage } = this.#parts;
+    const { applier, clock, disk, engine: { node }, logger, machine: { durability }, offers, storage } = this.#parts;
+    offers.tick();
     const latest = durability === undefined || storage.dropSnapshots === undefined ? null : O.toNullable(this.#latest);
     if (latest === null && this.#streams.size === 0) return;
     for (const [stream, open] of this.#streams) {
@@ -201,7 +203,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     size: number,
     { isRepair, beforeFinish }: { readonly isRepair: boolean; readonly beforeFinish: () => Promise<void> },
   ): Either<string, SnapshotReceiver> {
-    const { engine, storage } = this.#parts;
+    const { engine, offers, storage } = this.#parts;
+    offers.offeredBytes = size;
     const failed = (error: unknown): never => {
       if (!isDiskFull(error)) engine.stop(stopReason(error, "Failed"));
       throw error;
@@ -265,6 +268,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (offers.isPaused(peer)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
     const open = network.transport;
     const stream = this.#spare?.snapshot.index === snapshot.index ? this.#spare : null;
+    if (stream === null && offers.wantsSmaller(peer) && this.mayBeOversized) {
+      engine.deliver({ type: "SnapshotUnavailable" }); // The reducer then asks for another.
+      return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
+    }
     const file: Option<SnapshotFile> = stream === null ? storage.openSnapshot(snapshot) : O.some(stream);
     if (stream !== null) {
       this.#spare = null;
@@ -320,11 +327,30 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   /** Call when a leader's snapshot has replaced the log. */
   restored(snapshot: Snapshot): void {
     this.room.restored();
-    this.#latest = O.some(snapshot);
-    this.#parts.disk.snapshotBytes = this.#storedBytes(snapshot);
-    this.#hasFile = this.#parts.disk.snapshotBytes > 0;
+    this.#adopt(snapshot);
     this.#removeOthers();
     this.#parts.events.emit({ type: "SnapshotRestored", index: snapshot.index });
+  }
+
+  /** Takes over a file that this process has not made. The state may have shrunk since, so the file's size stands for it. */
+  #adopt(snapshot: Snapshot): void {
+    const { clock, disk } = this.#parts;
+    this.#latest = O.some(snapshot);
+    disk.snapshotBytes = this.#storedBytes(snapshot);
+    this.#hasFile = disk.snapshotBytes > 0;
+    this.#origin = { at: clock.now(), stateBytes: disk.snapshotBytes };
+  }
+
+  /** Whether a new snapshot may be much smaller than the latest file. */
+  get mayBeOversized(): boolean {
+    const { applier, clock, disk, machine } = this.#parts;
+    if (O.isNone(this.#latest) || this.#latest.value.index >= applier.index) return false;
+    const file = {
+      size: disk.snapshotBytes,
+      ageMs: clock.now() - this.#origin.at,
+      stateBytes: this.#origin.stateBytes,
+    };
+    return mayHaveShrunk(file, machine.durability?.size?.());
   }
 
   /** After compaction up to `index`, notifies the reducer whether the latest snapshot can still be sent. */
@@ -414,6 +440,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (latest?.index === index && this.#storedBytes(latest) > 0) return this.#offer(latest);
     const began = clock.now();
     try {
+      const { stateBytes } = disk;
       const size = disk.snapshotBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
       this.#lackedRoom = false;
       journal.endRisk(LOG_GROWS);
@@ -423,6 +450,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       if (O.isNone(this.#latest) || this.#latest.value.index <= index) {
         this.#latest = O.some(snapshot);
         this.#hasFile = true;
+        this.#origin = { at: clock.now(), stateBytes };
       }
       this.#removeOthers();
       return this.#offer(snapshot);

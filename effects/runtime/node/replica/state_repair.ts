@@ -21,7 +21,7 @@ export interface StateRepairParts extends PeerParts {
   >;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,
-    "failed" | "fileWith" | "isMaking" | "keepState" | "room"
+    "failed" | "file" | "fileWith" | "mayBeOversized" | "isMaking" | "keepState" | "room"
   >;
 }
 
@@ -124,7 +124,8 @@ export class StateRepair {
 
   async #send(to: NodeId, index: number): Promise<void> {
     const { engine, network, signal, snapshots } = this.#parts;
-    const file = O.toNullable(await snapshots.fileWith(index));
+    // The peer may have failed to load the latest file, and no longer reports that when it asks again.
+    const file = O.toNullable(await (snapshots.mayBeOversized ? snapshots.file() : snapshots.fileWith(index)));
     if (file === null) return;
     try {
       const header = { from: engine.node.id, to, term: REPAIR_TERM };

@@ -2,17 +2,18 @@
 import * as E from "fp-ts/lib/Either.js";
 import { changeConfiguration } from "../../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../../core/conf_change_bytes.ts";
-import { positionOf } from "../../../../../core/configuration.ts";
 import { isConfChange } from "../../../../../core/entry.ts";
 import type { Message } from "../../../../../core/message.ts";
 import type { Leader, Node } from "../../../../../core/node.ts";
 import type { Clock } from "../../../../../effects/runtime/clock/clock.ts";
+import type { Layout } from "../paged_counter.ts";
 import type { Member } from "./member.ts";
 
 export const KEEPS_DATA = "A node deletes only what it or a peer can replace";
 export const CATCHES_UP = "A node with the room that it asked for catches up";
 export const COSTS_LITTLE = "A follower without room costs its peers little";
 export const KEEPS_QUORUM = "No change makes the quorum need a voter without room";
+export const FITS_SHRUNK = "A follower without room catches up once the state has shrunk";
 export const ALLOWS_CHANGES = "A change among voters with room is not refused";
 
 /** How old a peer's offer or report may be to count as proof. */
@@ -25,16 +26,16 @@ export class Invariants {
   readonly violations: string[] = [];
   readonly #clock: Clock;
   readonly #members: () => readonly Member[];
-  readonly #snapshotBytes: number;
+  readonly #layout: Layout;
   /** The newest state or snapshot that each member had at the last check. */
   readonly #newest = new Map<Member, { readonly index: number; readonly isFile: boolean }>();
   readonly #hadRoomAt = new Map<Member, number>();
   readonly #ranAt = new Map<Member, number>();
 
-  constructor(clock: Clock, members: () => readonly Member[], snapshotBytes: number) {
+  constructor(clock: Clock, members: () => readonly Member[], layout: Layout) {
     this.#clock = clock;
     this.#members = members;
-    this.#snapshotBytes = snapshotBytes;
+    this.#layout = layout;
   }
 
   expect(holds: boolean, invariant: string, detail: string): void {
@@ -57,7 +58,7 @@ export class Invariants {
 
   stepped(member: Member, message: Message, after: Node): void {
     this.#ranAt.set(member, this.#clock.now());
-    if (message.type === "Tick" && member.freeBytes >= this.#snapshotBytes) {
+    if (message.type === "Tick" && this.#hasRoom(member)) {
       this.#hadRoomAt.set(member, this.#clock.now());
     }
     if (message.type !== "Propose" || after.role !== "leader") return;
@@ -82,15 +83,18 @@ export class Invariants {
     this.#hadRoomAt.delete(member);
   }
 
+  #hasRoom({ freeBytes, store }: Member): boolean {
+    return freeBytes >= (store === "memory" ? this.#layout.snapshotBytes : this.#layout.stateBytes);
+  }
+
+  /** Whether a member with little room has yet to receive or to load a snapshot. */
   #isStranded(member: Member, leader: Leader): boolean {
     const compacted = leader.log.snapshot.index;
-    const { match } = leader.own.progress[positionOf(leader.configuration, member.id)];
     const since = this.#clock.now() - REPORT_MS;
-    const needsSnapshot = match < compacted && (member.reducer?.log.lastIndex ?? 0) < compacted;
-    const isTight = member.freeBytes < this.#snapshotBytes && (this.#hadRoomAt.get(member) ?? -Infinity) < since;
-    const hasAccepted = member.offers.some(({ isAccepted, term }) => isAccepted && term === leader.term);
-    // Without `size`, only a snapshot shows how much room is too little.
-    const isKnown = member.store !== "unsized" || member.offers.some(({ at }) => at < since);
-    return needsSnapshot && isTight && isKnown && !hasAccepted;
+    const log = member.reducer?.log;
+    const needsSnapshot = log === undefined || log.lastIndex < compacted ||
+      (member.machine?.stored.index ?? 0) < log.snapshot.index;
+    const isTight = !this.#hasRoom(member) && (this.#hadRoomAt.get(member) ?? -Infinity) < since;
+    return needsSnapshot && isTight;
   }
 }

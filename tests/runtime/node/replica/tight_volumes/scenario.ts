@@ -7,7 +7,7 @@ import type { MemberChanges } from "../../../../../effects/runtime/node/contract
 import { type Random, seededRandom } from "../../../../../effects/runtime/random/random.ts";
 import { Cluster } from "../../cluster.ts";
 import type { Layout } from "../paged_counter.ts";
-import { ALLOWS_CHANGES, CATCHES_UP, COSTS_LITTLE, Invariants } from "./invariants.ts";
+import { ALLOWS_CHANGES, CATCHES_UP, COSTS_LITTLE, FITS_SHRUNK, Invariants } from "./invariants.ts";
 import { AMPLE_BYTES, Member, MIB, type Store, STORES, type Surroundings } from "./member.ts";
 
 const SIZES = [1, 2, 3, 5, 3];
@@ -52,7 +52,7 @@ class Scenario implements Surroundings {
     this.cluster = new Cluster(SIZES[seed % SIZES.length], seed);
     this.#store = STORES[seed % STORES.length];
     this.layout = { stateBytes: STATE_BYTES, snapshotBytes: STATE_BYTES / this.#pick(RATIOS), isDiscardable: false };
-    this.invariants = new Invariants(this.cluster.clock, () => this.#all, this.layout.snapshotBytes);
+    this.invariants = new Invariants(this.cluster.clock, () => this.#all, this.layout);
     this.#all = [...this.cluster.members.keys()].map((id) => new Member(id, "memory", this));
   }
 
@@ -80,6 +80,7 @@ class Scenario implements Surroundings {
       await this.#strike(this.#pick(FAULTS));
     }
     await this.#checkCost();
+    if (this.random.next() < 0.5) await this.#shrink();
     for (const member of this.#lagging) await this.#provideRoom(member);
     await this.#checkData();
   }
@@ -201,6 +202,27 @@ class Scenario implements Surroundings {
     // A series of offers that has just begun has six of them in this time. Without pauses, there are a hundred.
     const isCheap = offered <= 6 * waiting.length && copies <= 8 * waiting.length;
     this.invariants.expect(isCheap, COSTS_LITTLE, `${offered} offers and ${copies} snapshots' worth of work`);
+  }
+
+  /** Nearly all data is deleted by one command, which causes no compaction. */
+  async #shrink(): Promise<void> {
+    const waiting = this.#lagging.filter((member) => member.node !== undefined && member.value < this.#value);
+    if (waiting.length === 0) return;
+    const shrunk = { stateBytes: this.layout.stateBytes / 128, snapshotBytes: this.layout.snapshotBytes / 128 };
+    for (const owner of [this, ...this.#all.flatMap(({ machine }) => machine ?? [])]) {
+      Object.assign(owner.layout, shrunk);
+    }
+    await this.#write(1);
+    // Only a new snapshot reveals the size of these states, and a node whose load has failed asks for the next one itself.
+    const isSlow = this.#store === "memory" || this.#store === "unsized" ||
+      waiting.some(({ log }) => log.includes("no room to load"));
+    const isDone = (): boolean => waiting.every((member) => member.value >= this.#value);
+    const hasCaughtUp = await this.cluster.clock.runUntil(isDone, isSlow ? 300_000 : 15_000);
+    this.invariants.expect(
+      hasCaughtUp,
+      FITS_SHRUNK,
+      `one of the nodes ${waiting.map(({ id }) => id)} is behind`,
+    );
   }
 
   /** A running node's first request may precede any attempt to load, and is then only an estimate. */
