@@ -165,14 +165,14 @@ export function neededWithoutSnapshot({ samples }: DiskVerdict, seen: DiskObserv
 export interface PlannedLoad {
   /** The size of the snapshot's file. */
   readonly size: number;
-  /** Whether a peer has just sent it. A file that is found at the start may be the last copy, whoever else is a member. */
-  readonly isFromPeer: boolean;
+  /** Whether a peer has just sent it, or its backup exists. Any other file may be the last copy, whoever else is a member. */
+  readonly hasCopy: boolean;
   readonly hasFailedBefore: boolean;
 }
 
 /** Whether to delete a snapshot's file as it is read, because a durable state machine's copy may not fit beside it. */
-export function consumesFile(disk: Volume | undefined, { hasFailedBefore, isFromPeer, size }: PlannedLoad): boolean {
-  return isFromPeer && (hasFailedBefore || usableRoom(disk) < COPY_FACTOR * size);
+export function consumesFile(disk: Volume | undefined, { hasFailedBefore, hasCopy, size }: PlannedLoad): boolean {
+  return hasCopy && (hasFailedBefore || usableRoom(disk) < COPY_FACTOR * size);
 }
 
 export interface AppliedLog {

@@ -60,7 +60,7 @@ import {
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
-import { loadSnapshot } from "./node/replica/load_snapshot.ts";
+import { loadAtStart } from "./backup/first_load.ts";
 import { isStateOutdated } from "./storage/outdated_state.ts";
 import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
 
@@ -250,7 +250,7 @@ function startOn<Command, Reply, Query, Answer>(
       const voters = [...identity.members.keys()];
       system.setMembers({ ...NO_MEMBERS, voters }, { addresses: identity.members });
       return pipe(
-        () => recoverMachine(settings.stateMachine, system, storage),
+        () => recoverMachine(settings.stateMachine, system, storage, settings),
         TE.mapLeft((message) => new StartFailure({ type: "StateMachine", message })),
       );
     }),
@@ -409,6 +409,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
   system: SystemState,
   storage: OpenStorage,
+  { clock, logger }: Pick<CompleteSettings<Command, Reply, Query, Answer>, "clock" | "logger">,
 ): Promise<Either<string, number>> {
   const { log, snapshot } = storage.found;
   const { durability } = machine;
@@ -419,7 +420,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   }
   if (O.isSome(snapshot)) {
     try {
-      const result = await loadSnapshot({ machine, storage, system }, snapshot.value);
+      const result = await loadAtStart({ clock, logger, machine, storage, system }, snapshot.value);
       if (result.type === "Loaded") return E.right(snapshot.value.index);
       if (result.type === "NoRoom") return E.left(`${reasonOf(result.error).replace(/\.$/, "")}. ${result.message}`);
     } catch (error) {

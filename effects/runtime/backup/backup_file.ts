@@ -7,6 +7,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";
+import { SYSTEM_PATHS } from "../disk/system_paths.ts";
 import { BadInput } from "../input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../problem.ts";
 import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
@@ -74,5 +75,7 @@ function backupIn(
     for await (const _chunk of chunks()); // reading verifies the checksums
   });
   const { snapshot, size } = ends;
+  const systemPath = SYSTEM_PATHS.get(file);
+  if (systemPath !== undefined) SYSTEM_PATHS.set(snapshot, systemPath);
   return { snapshot, size, chunks, verify, clock, close: () => file.close() };
 }

@@ -9,6 +9,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
+import { SYSTEM_PATHS } from "../disk/system_paths.ts";
 import { BadInput } from "../input/bad_input.ts";
 import { identify, loadMetadata, saveMetadata } from "../node/state/metadata.ts";
 import { readRecords, snapshotContents, SystemState } from "../node/state/system_state.ts";
@@ -18,7 +19,7 @@ import { type Address, type OpenStorage, type Storage, StorageFailure } from "..
 import { WireError } from "../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../clock/clock.ts";
-import { EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";
+import { type ClusterRecord, EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";
 
 /** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {
@@ -67,7 +68,7 @@ export function restoreBackup(
  * The restored log skips this many indexes. Watch cursors and session ids from the lost history then count as compacted
  * or expired, and cannot be mistaken for new ones.
  */
-const INDEX_GAP = 1e9;
+export const INDEX_GAP = 1e9;
 
 async function restoreInto(
   storage: OpenStorage,
@@ -80,6 +81,29 @@ async function restoreInto(
   }
   const identity = identify({ id, members, join: false }, found, random);
   if (E.isLeft(identity)) return E.left(new BadInput(identity.left));
+  const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members);
+  const { index, term } = snapshot;
+  const backupPath = SYSTEM_PATHS.get(backup.snapshot);
+  // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.
+  const epoch = firstTermOfEpoch(term, dateOf(backup.clock ?? systemClock));
+  saveMetadata(storage, { ...loadMetadata(found), ...versions, lineage: { ...lineage, epoch }, backupPath });
+  const hardState = O.some({ term: epoch, vote: O.none, commit: index });
+  storage.write([{ type: "Persist", hardState, entries: [], snapshot: O.some(snapshot), sync: true, then: [] }]);
+  await storage.identify(identity.right);
+  return E.right({ ...snapshot, index: backup.snapshot.index });
+}
+
+interface WrittenSnapshot extends Pick<ClusterRecord, "lineage"> {
+  readonly snapshot: Snapshot;
+  readonly versions: Pick<ClusterRecord, "appVersion" | "version">;
+}
+
+/** Writes the state of `backup` as the first snapshot of a cluster of these `members`. */
+export async function writeSnapshot(
+  storage: OpenStorage,
+  backup: Backup,
+  members: RestoreOptions["members"],
+): Promise<WrittenSnapshot> {
   const { term, data } = backup.snapshot;
   const index = backup.snapshot.index + INDEX_GAP;
   const configuration = { ...NO_MEMBERS, voters: [...members.keys()] };
@@ -103,17 +127,11 @@ async function restoreInto(
     throw error;
   }
   await writer.finish();
-  // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.
-  const epoch = firstTermOfEpoch(term, dateOf(backup.clock ?? systemClock));
-  saveMetadata(storage, { ...loadMetadata(found), ...versions, lineage: { ...lineage, epoch } });
-  const hardState = O.some({ term: epoch, vote: O.none, commit: index });
-  storage.write([{ type: "Persist", hardState, entries: [], snapshot: O.some(snapshot), sync: true, then: [] }]);
-  await storage.identify(identity.right);
-  return E.right({ ...snapshot, index: backup.snapshot.index });
+  return { lineage, snapshot, versions };
 }
 
 /** Hashes the backup, so that members that were restored from different backups refuse each other. */
-async function fingerprint(backup: Backup): Promise<string> {
+export async function fingerprint(backup: Backup): Promise<string> {
   const hash = createHash("sha256").update(`${backup.snapshot.index} ${backup.snapshot.term}`);
   for await (const chunk of backup.chunks()) hash.update(chunk);
   return hash.digest("hex").slice(0, 16);

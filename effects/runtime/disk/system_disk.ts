@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { makeDirectory } from "../input/data_dir.ts";
 import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "../input/file_error.ts";
@@ -11,6 +11,7 @@ import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
 import { mayRead } from "../platform/permissions.ts";
+import { SYSTEM_PATHS } from "./system_paths.ts";
 import { IS_UNLINKED, namesOf } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
@@ -74,6 +75,7 @@ class SystemFile implements DiskFile {
   constructor(path: string, flags: number) {
     this.#path = path;
     this.#names = namesOf(path);
+    SYSTEM_PATHS.set(this, resolve(path));
     this.#file = fs.openSync(path, flags, OWNER_FILE);
     try {
       this.#syncFile = "Deno" in globalThis ? fs.openSync(path, fs.constants.O_RDWR) : this.#file;

@@ -9,6 +9,11 @@ export function mayRead(path: string): boolean {
   return isGranted({ name: "read", path });
 }
 
+/** Whether writing `path` is allowed without a prompt. */
+export function mayWrite(path: string): boolean {
+  return isGranted({ name: "write", path });
+}
+
 /** Whether reading `path` would prompt, instead of succeeding or failing at once. */
 export function promptsToRead(path: string): boolean {
   return "Deno" in globalThis && Deno.permissions.querySync({ name: "read", path }).state === "prompt";

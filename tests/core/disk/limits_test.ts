@@ -99,7 +99,7 @@ const LIMITS: Readonly<Record<string, readonly [max: number, holds: (n: number) 
   "a durable state needs a tenth more": [1_000, (n) => missingRoom(volume(1_501), n, 0, true) === 0],
   "a snapshot file stays if twice its size is free": [
     300,
-    (size) => !consumesFile(volume(1_000), { size, isFromPeer: true, hasFailedBefore: false }),
+    (size) => !consumesFile(volume(1_000), { size, hasCopy: true, hasFailedBefore: false }),
   ],
   "the state is discarded only if that makes enough room": [500, (n) => discards({ missingBytes: n })],
   "the state is discarded only for a snapshot beyond the log": [9, (n) => !discards({ index: n })],
@@ -177,8 +177,8 @@ describe("The limits of a disk", () => {
 });
 
 Deno.test("a load deletes its file only if a peer has just sent it", () => {
-  const consumes = (freeBytes: number, isFromPeer: boolean, hasFailedBefore: boolean): boolean =>
-    consumesFile(volume(freeBytes), { size: 1_000, isFromPeer, hasFailedBefore });
+  const consumes = (freeBytes: number, hasCopy: boolean, hasFailedBefore: boolean): boolean =>
+    consumesFile(volume(freeBytes), { size: 1_000, hasCopy, hasFailedBefore });
   assertEquals([consumes(0, true, false), consumes(9_000, true, true)], [true, true]);
   assertEquals([consumes(0, false, false), consumes(9_000, false, true)], [false, false]);
 });

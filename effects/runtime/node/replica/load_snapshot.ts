@@ -15,7 +15,7 @@ import { diskOf } from "../contract/disk_reserve.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 import { restoreMachine, type SystemState } from "../state/system_state.ts";
 
-interface LoadParts<Command, Reply, Query, Answer> {
+export interface LoadParts<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly storage: OpenStorage;
   readonly system: SystemState;
@@ -30,22 +30,23 @@ export interface NoRoom {
   readonly message: string;
 }
 
-type LoadResult = { readonly type: "Loaded" | "Missing" } | NoRoom;
+export type LoadResult = { readonly type: "Loaded" | "Missing" } | NoRoom;
 
 /**
- * A file that `isFromPeer` may be deleted as it is read. Any other is kept, whatever the outcome.
+ * A file that `isFromPeer` or `hasBackup` may be deleted as it is read. Any other is kept, whatever the outcome.
  * Rejects with the state machine's error, unless its cause is that a volume of known size is full.
  */
 export async function loadSnapshot<Command, Reply, Query, Answer>(
   { machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
   at: EntryId,
-  { hasFailedBefore = false, isFromPeer = false, isRepair = false } = {},
+  { hasBackup = false, hasFailedBefore = false, isFromPeer = false, isRepair = false } = {},
 ): Promise<LoadResult> {
   const stored = O.toNullable(storage.openSnapshot(at));
   if (stored === null) return { type: "Missing" };
   const { size, snapshot } = stored;
   const disk = machine.durability === undefined ? undefined : diskOf(storage, size);
-  const keepsFile = storage.takeSnapshot === undefined || !consumesFile(disk, { hasFailedBefore, isFromPeer, size });
+  const hasCopy = isFromPeer || hasBackup;
+  const keepsFile = storage.takeSnapshot === undefined || !consumesFile(disk, { hasCopy, hasFailedBefore, size });
   if (!keepsFile) stored.close();
   const file = keepsFile ? stored : O.toNullable(storage.takeSnapshot?.(at) ?? O.none);
   if (file === null) return { type: "Missing" };
@@ -78,6 +79,13 @@ export async function loadSnapshot<Command, Reply, Query, Answer>(
   } finally {
     file.close();
   }
+}
+
+/** The size of a snapshot's file, or 0 if restoring the snapshot has deleted it. */
+export function storedBytes(storage: OpenStorage, at: EntryId): number {
+  const file = O.toNullable(storage.openSnapshot(at));
+  file?.close();
+  return file?.size ?? 0;
 }
 
 /** Deletes a snapshot's file, if it is still stored, even if the log depends on it. */

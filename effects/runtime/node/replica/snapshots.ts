@@ -24,7 +24,7 @@ import {
 import type { Applier } from "./apply.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
-import { deleteSnapshot } from "./load_snapshot.ts";
+import { deleteSnapshot, storedBytes } from "./load_snapshot.ts";
 import { LogHolds } from "./log_holds.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
@@ -236,7 +236,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Whether the file of the snapshot at `at` is stored. */
   has(at: EntryId): boolean {
-    return this.#storedBytes(at) > 0;
+    return storedBytes(this.#parts.storage, at) > 0;
   }
 
   /** Call once the reducer has installed or ignored a leader's snapshot. An ignored one would take the room of the next. */
@@ -336,7 +336,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #adopt(snapshot: Snapshot): void {
     const { clock, disk } = this.#parts;
     this.#latest = O.some(snapshot);
-    disk.snapshotBytes = this.#storedBytes(snapshot);
+    disk.snapshotBytes = storedBytes(this.#parts.storage, snapshot);
     this.#hasFile = disk.snapshotBytes > 0;
     this.#origin = { at: clock.now(), stateBytes: disk.snapshotBytes };
   }
@@ -437,7 +437,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (snapshot === null) return O.none;
     const { index } = snapshot;
     const latest = O.toNullable(this.#latest);
-    if (latest?.index === index && this.#storedBytes(latest) > 0) return this.#offer(latest);
+    if (latest?.index === index && storedBytes(this.#parts.storage, latest) > 0) return this.#offer(latest);
     const began = clock.now();
     try {
       const { stateBytes } = disk;
@@ -536,13 +536,6 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#spare.close();
     this.#spare = null;
     this.compactedTo(this.#parts.engine.node.log.snapshot.index);
-  }
-
-  /** The size of a snapshot's file, or 0 if restoring the snapshot has deleted it. */
-  #storedBytes(at: EntryId): number {
-    const file = O.toNullable(this.#parts.storage.openSnapshot(at));
-    file?.close();
-    return file?.size ?? 0;
   }
 
   #offer(snapshot: Snapshot): Option<Snapshot> {

@@ -74,6 +74,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly contacts?: readonly Address[];
   /** Whether an ephemeral member has run long enough that the majority may depend on it. */
   readonly isEstablished?: boolean;
+  /** The absolute path of the backup from which this directory was restored. */
+  readonly backupPath?: string;
 }
 
 /** The node's decision to give way, while it is in force. A recovery gives the cluster a new id, which lifts it. */
@@ -115,6 +117,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
     ])),
   }),
   t.partial({
+    backupPath: t.string,
     copiedAt: NATURAL,
     isEstablished: t.boolean,
     unpromisedStart: NATURAL,

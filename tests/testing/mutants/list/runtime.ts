@@ -243,7 +243,7 @@ export const RUNTIME: readonly Mutant[] = [
     name: "start-deletes-the-only-snapshot",
     area: "shell",
     file: "core/disk/snapshots.ts",
-    find: "return isFromPeer && (",
+    find: "return hasCopy && (",
     replace: "return (",
     description: "A node that starts on a tight volume deletes its only snapshot while it loads it, as in 0.12.0.",
     ...tightVolumes(20),
