@@ -264,7 +264,7 @@ export const RUNTIME: readonly Mutant[] = [
     find: "  if (needsSnapshot) return",
     replace: "  if (offered > 0) return waitsForRoom;\n  if (needsSnapshot) return",
     description: "A change makes the quorum need a voter whose load will not fit, as in 0.13.0.",
-    ...tightVolumes(24),
+    ...tightVolumes(41),
   },
   {
     name: "oversized-snapshot-is-kept",
