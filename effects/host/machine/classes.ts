@@ -51,7 +51,8 @@ function traitsOf(prototype: object): ClassTraits {
   const isAccessor = (name: string): boolean => {
     const { get, value } = members[name];
     return get !== undefined ||
-      (value?.length === 0 && (/^(get|is|has)[A-Z]/.test(name) || CACHES_FIELD.test(sourceOf(value))));
+      (value?.length === 0 && !sourceOf(value).includes("arguments") &&
+        (/^(get|is|has)[A-Z]/.test(name) || CACHES_FIELD.test(sourceOf(value))));
   };
   const returnedField = (name: string): string | undefined =>
     RETURNS_FIELD.exec(sourceOf(members[name].get ?? members[name].value))?.[1];

@@ -28,15 +28,7 @@ function lensOf(rebuilt: ReadonlyMap<Composite, Rebuilt>, tolerance: Tolerance):
       const [one, other] = [rebuilt.get(expected), rebuilt.get(actual)];
       const isOneClass = Object.getPrototypeOf(expected.source) === Object.getPrototypeOf(actual.source);
       if (!one || !other || one.object === other.object || !isOneClass || !describesItself(expected)) return null;
-      return orNull(() =>
-        partsToCompare(
-          differingFields(expected, actual).filter((field) => !isLazyCache(field, one, other)),
-          one,
-          other,
-          expected.kind,
-          tolerance,
-        )
-      );
+      return orNull(() => partsToCompare(differingFields(expected, actual), one, other, expected.kind, tolerance));
     },
     summaryOf(value) {
       const instance = rebuilt.get(value);
@@ -61,15 +53,16 @@ function partsToCompare(
   { isRestored, onDoubt }: Tolerance,
 ): readonly Part[] {
   if (fields.length === 0) return [];
+  const withoutCaches = (some: readonly Part[]): Part[] => some.filter((field) => !isLazyCache(field, one, other));
   const traits = classOf(one.object);
   const { equality, items } = traits;
   const hasJson = traits.conversions.includes("toJSON");
   const accepted = equality === undefined ? null : fieldsAcceptedBy(equality, one.object, other.object);
   // The equality of a collection may compare its plain items by identity, so its refusal proves nothing.
   const isValueCollection = equality !== undefined && items !== undefined;
-  if (equality !== undefined && accepted === null && !isValueCollection) return fields;
+  if (equality !== undefined && accepted === null && !isValueCollection) return withoutCaches(fields);
   const isCertain = items !== undefined || (accepted !== null && hasJson);
-  if (!isCertain && !isRestored) return fields;
+  if (!isCertain && !isRestored) return withoutCaches(fields);
 
   const excused = fields.filter(({ actual, expected, key }) => {
     if (accepted?.has(key)) return true;
@@ -77,9 +70,9 @@ function partsToCompare(
     if (isValueCollection || isOneObject(expected, actual)) return true;
     return isRestored && !traits.exposedFields.includes(String(key));
   });
-  if (excused.length === 0) return fields;
+  if (excused.length === 0) return withoutCaches(fields);
   const names = excused.map(({ key }) => String(key));
-  const parts = fields.filter((field) => !excused.includes(field));
+  const parts = withoutCaches(fields.filter((field) => !excused.includes(field)));
   if (items !== undefined) {
     const [expected, actual] = [one, other].map((instance) => itemsOf(instance, items, accepted !== null));
     parts.push({ access: "items", key: null, expected, actual });
@@ -88,7 +81,7 @@ function partsToCompare(
     ? []
     : [...traits.conversions, ...isCertain ? accessorsOf(traits, names) : traits.accessors];
   parts.push(...members.flatMap((name) => resultsOf(name, one, other)));
-  if (!isCertain) onDoubt(`${className}.${names[0]}`);
+  for (const { key } of isCertain ? [] : withoutCaches(excused)) onDoubt(`${className}.${key}`);
   return parts;
 }
 
