@@ -385,7 +385,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Takes a snapshot at the applied index, or joins the one in progress. */
   make(): Promise<Option<Snapshot>> {
-    this.#making ??= this.#atRest(() => this.#makeNow()).finally(() => this.#making = null);
+    // `#atRest` applies the waiting batches, each of which may ask for a snapshot, so `#making` must be set before it runs.
+    this.#making ??= Promise.resolve().then(() => this.#atRest(() => this.#makeNow())).finally(() =>
+      this.#making = null
+    );
     return this.#making;
   }
 

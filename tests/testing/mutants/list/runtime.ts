@@ -267,6 +267,16 @@ export const RUNTIME: readonly Mutant[] = [
     ...tightVolumes(41),
   },
   {
+    name: "snapshots-nest",
+    area: "shell",
+    file: "effects/runtime/node/replica/snapshots.ts",
+    find: "Promise.resolve().then(() => this.#atRest(() => this.#makeNow()))",
+    replace: "this.#atRest(() => this.#makeNow())",
+    description: "A follower that catches up takes a snapshot for each waiting batch, as in 0.13.0.",
+    detector: { by: "tests", file: "tests/testing/work/work_landing_test.ts", filter: "startNode" },
+    expected: ["the work of startNode is bounded"],
+  },
+  {
     name: "oversized-snapshot-is-kept",
     area: "shell",
     file: "effects/runtime/node/replica/snapshots.ts",
