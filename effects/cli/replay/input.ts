@@ -44,14 +44,14 @@ export function openInput(
         readFiles(found, output, (count) =>
           openFound(found, { verify, count, checkMemory: heapGuard(), maxLineChars: maxLineChars() })),
         TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
-        TE.tapIO((recordings) => () =>
-          describeInput(
-            found,
-            recordings.flatMap(({ story }) =>
-              story ?? []
-            ),
-          ).forEach((line) => output.err(`note: ${line}`))
-        ),
+        TE.tapIO((recordings) => () => {
+          const stories = recordings.flatMap(({ story }) =>
+            story ?? []
+          );
+          for (const line of [...describeInput(found, stories), ...describeSeveralRuns(stories)]) {
+            output.err(`note: ${line}`);
+          }
+        }),
         TE.map((recordings) => new CommandInput(found, recordings, output)),
       )
     ),
@@ -64,6 +64,14 @@ export function describeInput(found: readonly FoundRecording[], stories: readonl
   const losses = new Set(stories.flatMap(({ losses }) => losses));
   const joinings = new Set(stories.map(({ joining }) => joining));
   return [...describeJoining([...joinings]), ...describeSkipped(skipped), ...losses];
+}
+
+/** A node has one recording for a whole log, even if several tests have used its id. */
+function describeSeveralRuns(stories: readonly LogStory[]): readonly string[] {
+  return [...new Set(stories)].filter(({ groups, isJoined }) => isJoined && groups.length > 1).map(({ groups }) =>
+    `The log has ${groups.length} runs, such as tests. This command takes them for restarts of one cluster, so it may ` +
+    "show outages or wrong clocks that never occurred. Record one run alone to avoid that."
+  );
 }
 
 /** Runs `read` under a progress bar that follows the bytes read from `found`. */

@@ -3,6 +3,8 @@ import { assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from
 import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayText } from "../../../effects/replay/message_log/read_log.ts";
+import { run } from "../../cli/replay/command_line.ts";
+import { inFolder } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { claimsAbout } from "./claims.ts";
 import { outputOf } from "./parallel_tests.ts";
@@ -52,6 +54,13 @@ Deno.test("a finding among parallel tests names its test", async () => {
   const { notes } = reportOf(await outputOf(3, { recorderPer: "test", isFaulty: true }));
   assertMatch(notes.join(), /The findings are in the test .*"0\.1"/);
 });
+
+Deno.test("explain says that it takes several tests for one cluster", () =>
+  inFolder(async (folder) => {
+    const lines = await outputOf(2, { recorderPer: "test" });
+    await Deno.writeTextFile(`${folder}/test.log`, lines.map(({ text }) => `${text}\n`).join(""));
+    assertMatch((await run("explain", `${folder}/test.log`)).err, /The log has [46] runs/);
+  }));
 
 Deno.test("inseparable tests get the remedy, and a violation within one recorder still fails", async () => {
   const report = reportOf(await outputOf(5, { recorderPer: "test", isFaulty: true, statesApplied: true }));
