@@ -15,6 +15,9 @@ const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 // deno-lint-ignore no-control-regex
 const CONTROL_CHARACTERS = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
+/** The usual text, which takes half as long to recognize. */
+const PRINTABLE_ASCII = /^[ -~]*$/;
+
 const base64Object = struct<{ readonly base64: Bytes }>("data", { base64: required(base64) });
 
 /** A string or a base64 object. Also accepts what `JSON.stringify` writes for a byte array. */
@@ -57,6 +60,7 @@ function isByte(value: unknown): value is number {
 function printableText(value: Bytes): string | null {
   try {
     const text = DECODER.decode(value);
+    if (PRINTABLE_ASCII.test(text)) return text;
     const isExact = !text.includes("\ufffd") || equalBytes(ENCODER.encode(text), value);
     return isExact && !CONTROL_CHARACTERS.test(text) ? text : null;
   } catch {

@@ -14,7 +14,7 @@ export const TEXT_DIALECT: JsonDialect = {
   option: nullOrOption,
   bytes,
   payload: bytes,
-  entry: sizedEntry,
+  entry: textEntry,
   proposal: sizedProposal,
 };
 
@@ -45,6 +45,16 @@ export function sizedEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
   return mapCodec<Entry, Entry>(full.name, full, full.is, (value) => E.right(withEntrySize(value)), (value) => {
     const unsized = { ...value, size: UNKNOWN_SIZE };
     return withEntrySize(unsized).size === value.size ? unsized : value;
+  });
+}
+
+/** A host encodes each entry for its storage and for every peer, so the usual entry skips the generic codec. */
+function textEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
+  const { encode, is, name, validate } = sizedEntry(full);
+  return new t.Type<Entry, unknown>(name, is, validate, (entry) => {
+    const { data, index, size, term, type } = entry;
+    if (size !== entryAt(proposalOf(data, type), index, term).size) return encode(entry);
+    return { index, term, type, data: bytes.encode(data) } satisfies Record<Exclude<keyof Entry, "size">, unknown>;
   });
 }
 

@@ -22,6 +22,7 @@ import "../host/catch_up_test.ts";
 import "../host/codecs_test.ts";
 import "../host/contract_test.ts";
 import "../host/deadlines_test.ts";
+import "../host/entry_buffers_test.ts";
 import "../host/example_browser_test.ts";
 import "../host/example_processes_test.ts";
 import "../host/example_replay_test.ts";

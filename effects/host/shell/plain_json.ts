@@ -2,19 +2,18 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
-import { pooledEncoder } from "./pooled_text.ts";
 
+const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
 /** Refuses the values that JSON would change silently, because a restored replica would then differ from the others. */
 export function plainJson<A>(advice: string): Codec<A> {
-  const encodeText = pooledEncoder();
   return {
     mediaType: "application/json",
     encode(value) {
       const text = JSON.stringify(value); // throws for a cycle
       const lost = findNonJson(value);
-      if (lost === null) return encodeText(text);
+      if (lost === null) return ENCODER.encode(text);
       throw new TypeError(`JSON cannot hold ${lost}. ${advice}`);
     },
     decode: (data) => E.tryCatch(() => JSON.parse(DECODER.decode(data)), () => "it is not JSON."),
