@@ -7,7 +7,7 @@ import { logCodec } from "../shell/machine_codecs.ts";
 import { orThrow, replicaOf } from "../shell/replica.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { copyData } from "./copy_data.ts";
-import { optionalJson, replyCodec } from "./value_codecs.ts";
+import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
 
 /**
  * Runs a machine of `startHost` under `startNode` or `simulate`. The result holds one node's state, so call this function
@@ -51,11 +51,7 @@ export function stateMachineOf<State, Command, Reply, Query = unknown, Answer = 
   let applied = -1;
   return {
     codec: {
-      command: {
-        ...logCodec("commandCodec", machine.commandCodec),
-        encode: replica.encode,
-        readsWhatItWrites: machine.commandCodec === undefined,
-      },
+      command: commandCodec(machine.commandCodec),
       reply: replyCodec(),
       query: optionalJson(),
       answer: query === undefined ? stateCodec : optionalJson(),

@@ -1,7 +1,8 @@
-// Encodes the values for which a machine has no codec: replies, queries and answers. Snapshots store encoded replies.
+// The codecs that a node needs for a machine's commands, replies, queries and answers. Snapshots store encoded replies.
 import * as E from "fp-ts/lib/Either.js";
 import { equalBytes } from "../../../core/bytes.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { asEither, logCodec } from "../shell/machine_codecs.ts";
 import { plainJson } from "../shell/plain_json.ts";
 
 const ENCODER = new TextEncoder();
@@ -11,6 +12,14 @@ const UNDEFINED = ENCODER.encode("null ");
 
 /** Replicas compare encoded replies, so this text has no detail that could depend on the runtime. */
 const NOT_JSON = "The reply is not plain JSON.";
+
+/** Like a host, the node decodes each command of the user's codec once before it proposes it. */
+export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<Command> {
+  const codec = logCodec("commandCodec", given);
+  if (given === undefined) return { ...codec, readsWhatItWrites: true };
+  // Parsed JSON shares no memory with its bytes, so `jsonCodec` needs no copy of them, which would cost a fifth of the rate.
+  return given.mediaType === "application/json" ? { ...codec, decode: (data) => asEither(given.decode(data)) } : codec;
+}
 
 /** Plain JSON, or `undefined`. */
 export function optionalJson<A>(): Codec<A> {

@@ -1,5 +1,6 @@
 // Converts a machine's commands and state to bytes and back. The log keeps those bytes for good, so it takes nothing from
 // a user's codec that is not bytes, and shares no memory with one.
+import * as E from "fp-ts/lib/Either.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { kindOf, plainJson } from "./plain_json.ts";
@@ -26,8 +27,14 @@ export function logCodec<A>(
       if (!encoded && needsNoData?.(value)) return NO_BYTES;
       throw new TypeError(notBytes(name, encoded));
     },
-    decode: (data) => codec.decode(new Uint8Array(data)), // the result may be a view, which `apply` then updates in place
+    // The result may be a view of the bytes, which `apply` then updates in place.
+    decode: (data) => asEither(codec.decode(new Uint8Array(data))),
   };
+}
+
+/** A codec without type checking may return the bare value. */
+export function asEither<A>(decoded: E.Either<string, A>): E.Either<string, A> {
+  return decoded?._tag === "Right" ? decoded : E.left(decoded?.left ?? "decode must return an Either.");
 }
 
 /** Says what is wrong with the result of `encode`, without quoting the user's data. */

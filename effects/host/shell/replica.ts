@@ -2,7 +2,7 @@
 import type * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
 import type { HostMachine } from "./api.ts";
-import { logCodec, notBytes } from "./machine_codecs.ts";
+import { asEither, logCodec, notBytes } from "./machine_codecs.ts";
 import { decodeUnconverted, needsNoDataTest, willSnapshotsFail } from "./untyped_codecs.ts";
 
 export interface Replica<State = unknown> {
@@ -32,7 +32,7 @@ export function replicaOf<State>(
   const encoded: unknown = codec.encode(machine.initial);
   const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoDataTest(codec, encoded));
   // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it.
-  let state = orThrow("The initial state", decodeUnconverted(codec, encoded));
+  let state = orThrow("The initial state", asEither(decodeUnconverted(codec, encoded)));
   if (willSnapshotsFail(codec, machine.initial, encoded)) warn(notBytes("stateCodec", encoded));
   const applyDecoded = (command: unknown, index: number): unknown => {
     const result = machine.apply(state, command, index);
@@ -84,6 +84,6 @@ function requireMachine(): never {
 }
 
 export function orThrow<A>(subject: string, decoded: E.Either<string, A>): A {
-  if (decoded?._tag === "Right") return decoded.right;
-  throw new Error(`${subject} cannot be decoded: ${decoded?.left ?? "decode must return an Either."}`);
+  if (decoded._tag === "Right") return decoded.right;
+  throw new Error(`${subject} cannot be decoded: ${decoded.left}`);
 }

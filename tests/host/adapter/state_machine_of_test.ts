@@ -141,6 +141,15 @@ Deno.test("stateMachineOf restores a snapshot of no bytes, and one of several ch
   }
 });
 
+Deno.test("a node refuses a command that JSON would change, or that its codec does not decode", async () => {
+  const bare = { ...jsonOf<number>(), decode: () => JSON.parse("1") };
+  for (const commandCodec of [undefined, raft.jsonCodec(t.number), bare]) {
+    await onNode(stateMachineOf({ ...LIST, commandCodec }), async (node) => {
+      assertEquals(left(await node.propose(NaN)).type, "Rejected");
+    });
+  }
+});
+
 Deno.test("a second start on one result of stateMachineOf applies no command twice", async () => {
   const [stateMachine, disk] = [stateMachineOf(LIST), raft.memoryDisk()];
   await onNode(stateMachine, async (node) => void await node.propose(1), disk);
