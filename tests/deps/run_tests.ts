@@ -2,6 +2,9 @@
 // stand-ins that the import map selects. `RAFTFOLD_STD=real` or `RAFTFOLD_STD=stand-ins` forces the choice.
 //
 // The modules cannot make this choice themselves, because an import from a registry that hangs cannot be canceled.
+import { listFiles } from "../structure/cycles.ts";
+import { COUNTS_VARIABLE, describeLaterTiers } from "../support/later_tiers.ts";
+import { runsLongTests } from "../support/tiers.ts";
 import { flagsForRealStd, PINNED_MODULES } from "./real_std.ts";
 
 const DOWNLOAD_TIMEOUT_MS = 4_000;
@@ -19,6 +22,7 @@ let child: Deno.ChildProcess | undefined;
 /** The exit code for the signal that this process has received, if any. */
 let signalExitCode: number | undefined;
 forwardSignals();
+const directory = createDirectory();
 Deno.exit(await main());
 
 async function main(): Promise<number> {
@@ -29,20 +33,13 @@ async function main(): Promise<number> {
     if (flag !== undefined) return await testOnStandIns(`${flag.split("=")[0]} is given`);
   }
 
-  let directory: string;
-  try {
-    directory = Deno.makeTempDirSync({ prefix: "raftfold-std-" });
-  } catch (error) {
-    if (forced === "real") throw error;
-    return await testOnStandIns("no temporary directory can be created");
-  }
-  globalThis.addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));
+  if (directory === null) return await testOnStandIns("no temporary directory can be created");
   const lock = `${directory}/std.lock`;
   const isDownloaded = await download(lock);
   if (signalExitCode !== undefined) return signalExitCode;
   if (isDownloaded) {
     console.error("Using @std from JSR, through a temporary import map that replaces the one in deno.json.");
-    return await deno(["test", ...flagsForRealStd(lock, directory), ...Deno.args]);
+    return await test(flagsForRealStd(lock, directory));
   }
   if (forced === undefined) return await testOnStandIns("the download from JSR failed or was too slow");
   console.error("Cannot download @std from JSR. To test offline, run `deno task test` without RAFTFOLD_STD=real.");
@@ -60,7 +57,33 @@ async function download(lock: string): Promise<boolean> {
 
 function testOnStandIns(reason: string): Promise<number> {
   console.error(`Using the stand-ins for @std in tests/std, because ${reason}.`);
-  return deno(["test", "--lock", "--frozen", ...Deno.args]);
+  return test(["--lock", "--frozen"]);
+}
+
+/** Runs the tests. After the suites, it says what their report omits. */
+async function test(flags: readonly string[]): Promise<number> {
+  const args = ["test", ...flags, ...Deno.args];
+  if (directory === null) return await deno(args);
+  const counts = `${directory}/${Deno.pid}`;
+  Deno.writeTextFileSync(counts, "");
+  const code = await deno(args, { env: { [COUNTS_VARIABLE]: directory } });
+  const omitted = Deno.readTextFileSync(counts);
+  if (omitted !== "" && !runsLongTests && signalExitCode === undefined) {
+    const files = await listFiles(new URL("../", import.meta.url));
+    console.error(describeLaterTiers(omitted.split("\n"), files));
+  }
+  return code;
+}
+
+function createDirectory(): string | null {
+  try {
+    const path = Deno.makeTempDirSync({ prefix: "raftfold-std-" });
+    globalThis.addEventListener("unload", () => Deno.removeSync(path, { recursive: true }));
+    return path;
+  } catch (error) {
+    if (forced === "real") throw error;
+    return null;
+  }
 }
 
 async function deno(args: string[], options: Deno.CommandOptions = {}): Promise<number> {

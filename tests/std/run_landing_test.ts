@@ -7,7 +7,10 @@ import { landingTest, releaseTest } from "../support/tiers.ts";
 import { PINNED_MODULES } from "../deps/real_std.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const MODULE = 'console.log("loaded from the registry");';
+/** Like the real package, it knows the option `ignore`, but no tiers. */
+const MODULE = `console.log("loaded from the registry");
+  export const it = (name, ...args) => Deno.test({ name, ignore: args[0].ignore, fn: args.at(-1) });
+  export const describe = it;`;
 
 /** Serves every pinned package, with one module that announces itself. */
 function answer({ url }: Request): Response {
@@ -24,7 +27,13 @@ const refuse = (): Response => new Response(null, { status: 403 });
 
 async function launch(handler: Deno.ServeHandler, choice: string, ...args: readonly string[]): Promise<ProcessResult> {
   await using registry = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, handler);
-  const env = { JSR_URL: `http://127.0.0.1:${registry.addr.port}/`, DENO_DIR: tempDirectory(), RAFTFOLD_STD: choice };
+  const env = {
+    JSR_URL: `http://127.0.0.1:${registry.addr.port}/`,
+    DENO_DIR: tempDirectory(),
+    RAFTFOLD_STD: choice,
+    RAFTFOLD_LONG: "",
+    NO_COLOR: "1",
+  };
   const command = ["run", "-A", "tests/deps/run_tests.ts", "--no-check", "tests/std/sample.ts", ...args];
   return await runDeno(command, { cwd: ROOT, env });
 }
@@ -37,6 +46,7 @@ landingTest("the launcher uses the real @std if JSR answers, unless the stand-in
     assertEquals(code, 0, stdout + stderr);
     assertEquals(stdout.includes("loaded from the registry"), isReal);
     assertEquals(stderr.includes("Using the stand-ins"), !isReal);
+    assertStringIncludes(stdout, "2 passed | 0 failed | 1 filtered out");
   }
 });
 

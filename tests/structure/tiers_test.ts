@@ -1,9 +1,9 @@
 // Each test runs in exactly one tier, however it is marked.
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { pathToFileURL } from "node:url";
 import { tempDirectory } from "../support/directory.ts";
 import { runDeno } from "../support/process.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { secondsByFile } from "./slowest_files.ts";
 
 const ROOT = new URL("../../", import.meta.url);
@@ -54,6 +54,34 @@ landingTest("a run of one tier runs the tests of that tier, and no others", asyn
   }
   assertEquals(await run("mixed_test.ts", ""), ["quick test", "quick step"]);
   assertEquals(await run("named_release_test.ts", "quick,landing"), []);
+});
+
+landingTest("the task omits the later tiers from its report, and counts them in its last line", async () => {
+  const directory = `${tempDirectory()}/suites`;
+  Deno.mkdirSync(directory);
+  Deno.writeTextFileSync(`${directory}/mixed.ts`, IMPORTS + FILES["mixed_test.ts"]);
+  const env = { RAFTFOLD_TIERS: "", RAFTFOLD_LONG: "", RAFTFOLD_STD: "stand-ins", NO_COLOR: "1" };
+  const args = ["run", "-A", "tests/deps/run_tests.ts", "-A", "--no-check", `${directory}/mixed.ts`];
+  const { stderr, stdout } = await runDeno(args, { cwd: ROOT, env });
+  assertMatch(stdout, /2 passed \(1 step\) \| 0 failed \(/);
+  assertMatch(stderr, /Not run here: 3 tests and \d+ files of the landing tier .* 3 tests .*ci --all`\)\.\n$/);
+});
+
+/** The tests that would run with these variables. */
+async function listTests(tiers: string, depth: string): Promise<readonly string[]> {
+  const env = { RAFTFOLD_TIERS: tiers, RAFTFOLD_LONG: depth, RAFTFOLD_AREAS: "" };
+  const { code, stderr, stdout } = await runDeno(["run", "-A", "tests/structure/list_tests.ts"], { cwd: ROOT, env });
+  assertEquals(code, 0, stderr);
+  return JSON.parse(stdout.trimEnd().split("\n").at(-1)!);
+}
+
+// For example, a quick test that is ignored unless the run has a later tier would never run.
+releaseTest("every test that this machine can run belongs to a tier in which it does run", async () => {
+  const all = await listTests("quick,landing,release", "1");
+  assertGreater(all.length, 4_000);
+  // The two selections of `.ci/run --all`.
+  const selected = new Set([...await listTests("quick", "1"), ...await listTests("landing,release", "1")]);
+  assertEquals(all.filter((name) => !selected.has(name)), []);
 });
 
 Deno.test("the list of the slowest files counts the time of a step once", () => {

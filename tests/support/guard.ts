@@ -1,14 +1,15 @@
 // Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
 // file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
 // apply to a plain `deno test` too. It also applies the selection of tiers.
-import { applySelection, isFullRun, runsAllTiers, runsLongTests } from "./tiers.ts";
+import { saveOmittedTests } from "./later_tiers.ts";
+import { applySelection, declaredTests, isFullRun, runsAllTiers, runsLongTests } from "./tiers.ts";
 
 /** Generous enough for the slowest release test on a busy machine. */
 const LONG_TIMEOUT_MS = 600_000;
 const TIMEOUT_MS = 120_000;
 
 /** Variables that configure a node, a command or Deno's output, unlike those that configure the tests. */
-const FOREIGN_VARIABLE = /^(RAFTFOLD_(?!(LONG|TIERS|AREAS|SEED|RUNS|MUTANTS|PICTURES|STD)$)|OTEL_|FORCE_COLOR$)/;
+const FOREIGN_VARIABLE = /^(RAFTFOLD_(?!(LONG|TIERS|AREAS|SEED|RUNS|MUTANTS|PICTURES|STD|COUNTS)$)|OTEL_|FORCE_COLOR$)/;
 const LOOPBACK = "localhost,127.0.0.0/8,::1";
 
 const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
@@ -31,11 +32,13 @@ export function afterTest(cleanup: () => void): void {
   cleanups.push(cleanup);
 }
 
-const registered = { runnable: 0, skipped: 0 };
+if (hasEnv && /\/suites\/\w+\.ts$/.test(Deno.mainModule)) globalThis.addEventListener("unload", saveOmittedTests);
 
 // Deno reports a file whose tests were all skipped as "ok".
 globalThis.addEventListener("unload", () => {
-  if ((runsAllTiers && isFullRun) || registered.runnable > 0 || registered.skipped === 0) return;
+  if (
+    (runsAllTiers && isFullRun) || declaredTests.length === 0 || declaredTests.some(({ state }) => state === "runs")
+  ) return;
   const root = new URL("../../", import.meta.url).href;
   if (!Deno.mainModule?.startsWith(root) || !/_test\.tsx?$/.test(Deno.mainModule)) return;
   const variable = runsAllTiers ? "RAFTFOLD_LONG=1" : "RAFTFOLD_TIERS=quick,landing,release";
@@ -53,7 +56,6 @@ function testWithTimeout(...args: readonly (string | object)[]): void {
   );
   const timeout = isFullRun || runsLongTests ? LONG_TIMEOUT_MS : TIMEOUT_MS;
   const definition = applySelection<Deno.TestDefinition>(Object.assign({ timeout }, ...fields));
-  registered[definition === null || definition.ignore ? "skipped" : "runnable"]++;
   if (definition === null) return;
   const body = definition.fn;
   // Without a location, Deno would report every failure in this file.

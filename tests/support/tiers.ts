@@ -11,7 +11,7 @@
  * files that have a tier in their name, so use such a name if a file is slow to load or imports an npm package.
  *
  * `RAFTFOLD_LONG=few` runs all tiers, and `RAFTFOLD_LONG=1` also runs all iterations (`times.ts`). `RAFTFOLD_TIERS=landing`
- * or `RAFTFOLD_TIERS=quick,landing` selects tiers, and omits the other tests from the report.
+ * or `RAFTFOLD_TIERS=quick,landing` selects tiers. The report omits the tests of the other tiers.
  */
 export const TIERS = ["quick", "landing", "release"] as const;
 
@@ -59,6 +59,12 @@ export function releaseTest(name: string, fn: Deno.TestDefinition["fn"]): void {
   Deno.test(name, RELEASE, fn);
 }
 
+/** Like `landingTest` or `releaseTest`, but ignores the tests unless this machine `canRun` them. */
+export function testsIf(canRun: boolean, { tier }: TierOptions): typeof landingTest {
+  const options: TierOptions = { tier, ignore: !canRun };
+  return (name, fn) => Deno.test(name, options, fn);
+}
+
 /** The earliest tier that a file's tests can be in. */
 export function tierOfFile(path: string): Tier {
   return TIERS.find((tier) => path.endsWith(`_${tier}_test.ts`)) ?? "quick";
@@ -71,13 +77,35 @@ export function latestTier(...tiers: readonly (Tier | undefined)[]): Tier {
 /** The tier of the file that is registering its tests. A worker has no main module. */
 let fileTier = tierOfFile(Deno.mainModule ?? "");
 
+interface Declaration {
+  readonly name?: string;
+  readonly tier?: Tier;
+  readonly ignore?: boolean;
+}
+
+/** The tests and steps of this isolate. One is omitted for its tier, and ignored if this machine cannot run it. */
+export const declaredTests: {
+  readonly name: string | undefined;
+  readonly tier: Tier;
+  readonly state: "runs" | "ignored" | "omitted";
+}[] = [];
+
 /** Applies this run's selection to a test that is being registered. Returns null if the report should omit the test. */
-export function applySelection<Test extends { readonly tier?: Tier; readonly ignore?: boolean }>(
-  test: Test,
-): Test | null {
+export function applySelection<Test extends Declaration>(test: Test): Test | null {
   // Without `RAFTFOLD_TIERS`, a file that is named on the command line runs whatever its name says.
-  if (!named) return selected.includes(test.tier ?? "quick") ? test : { ...test, ignore: true };
-  return selected.includes(latestTier(test.tier, fileTier)) ? test : null;
+  const tier = latestTier(test.tier, named ? fileTier : undefined);
+  const state = !selected.includes(tier) ? "omitted" : test.ignore ? "ignored" : "runs";
+  declaredTests.push({ name: test.name, tier, state });
+  return state === "omitted" ? null : test;
+}
+
+/** Makes `describe` or `it` of the real `@std/testing` omit the tiers that are not selected, as the stand-ins do. */
+export function withSelection(declare: (name: string, ...args: Declaration[]) => unknown): typeof declare {
+  const select: typeof declare = (name, ...args) => {
+    const isOmitted = args.at(0)?.tier !== undefined && applySelection({ ...args[0], name }) === null;
+    return isOmitted ? undefined : declare(name, ...args);
+  };
+  return Object.assign(select, declare);
 }
 
 /** The variables that stop a child process from inheriting the selection, and thereby omitting its own tests. */

@@ -5,7 +5,7 @@ import { isInstalled } from "../../kv/redis/real_clients.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { runProcess } from "../../support/process.ts";
-import { landingTest, releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { type Command, readBlocks, readDocumentedCommands, readHelpExamples } from "./commands.ts";
 import { FILE_PATTERNS, hazardsOf } from "./hazards.ts";
 
@@ -99,7 +99,7 @@ async function problemsInShells(command: string, cwd: string): Promise<string[]>
   return problems;
 }
 
-const testWithZsh = runsReleaseTests && await isInstalled("zsh") ? releaseTest : Deno.test.ignore;
+const testWithZsh = testsIf(runsReleaseTests && await isInstalled("zsh"), RELEASE);
 
 testWithZsh("interactive zsh and bash pass the same arguments for every documented command", async () => {
   const cwd = prepareDirectory();

@@ -1,6 +1,6 @@
 /** Sessions, caches, locks and rate limits stay correct while the leader is killed and restarted. */
 import { assertEquals, assertNotEquals } from "@std/assert";
-import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, releaseTest, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import * as js from "./libraries.ts";
 import { type Store, withRaftKv, withRedis } from "./outages.ts";
@@ -39,7 +39,7 @@ for (
     "rate limit counts": (store: Store) => exceededLimits(limiters, store),
   })
 ) {
-  (hasRedis ? releaseTest : Deno.test.ignore)(
+  testsIf(hasRedis, RELEASE)(
     `a failover of redis-server loses ${what}`,
     () =>
       withRedis(async (store) => {

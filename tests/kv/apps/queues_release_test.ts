@@ -2,7 +2,7 @@
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, releaseTest, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { run } from "../redis/real_clients.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
@@ -11,7 +11,7 @@ import { waitFor } from "../../support/wait.ts";
 
 const hasPython = runsReleaseTests && isGranted("run") &&
   await run("python3", ["-c", "import celery, rq"]).then(({ code }) => code === 0, () => false);
-const pythonTest = hasPython ? releaseTest : Deno.test.ignore;
+const pythonTest = testsIf(hasPython, RELEASE);
 
 /** Waits until every acknowledged job is done. BullMQ takes about a minute to requeue a job whose worker never got it. */
 async function assertAllDone(acknowledged: readonly number[], done: () => readonly number[]): Promise<void> {

@@ -2,7 +2,7 @@
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { right } from "../../support/either.ts";
-import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { run } from "../redis/real_clients.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
@@ -22,7 +22,7 @@ if (runsReleaseTests && !canMount) {
 }
 
 /** Registers a release test that mounts a volume. */
-export const volumeTest = canMount ? releaseTest : Deno.test.ignore;
+export const volumeTest = testsIf(canMount, RELEASE);
 
 /** Runs a Deno program whose first argument is a tmpfs of `mib`, and returns its output. */
 export async function runOnSmallVolume(mib: number, program: URL, ...args: readonly string[]): Promise<string> {

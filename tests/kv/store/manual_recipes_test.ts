@@ -24,7 +24,7 @@ import { ROOT } from "../../examples/manual.ts";
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -32,7 +32,7 @@ import { isInstalled } from "../redis/real_clients.ts";
 import { set } from "./kv_support.ts";
 import { openSqlite } from "./sqlite_support.ts";
 
-const test = runsReleaseTests && await isInstalled("sqlite3") ? releaseTest : Deno.test.ignore;
+const test = testsIf(runsReleaseTests && await isInstalled("sqlite3"), RELEASE);
 const KEYS = 40;
 
 /** Runs the first shell block below `heading` in the data directory, and returns its output. */

@@ -4,14 +4,14 @@ import { fileURLToPath } from "node:url";
 import { type Disk, fileStorage, memoryDisk, replicate, type Storage } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { LANDING, releaseTest, testsIf } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "../status/screen.ts";
 
 // Windows does not let anybody delete or move the directory of an open file.
-const test = Deno.build.os !== "windows" ? landingTest : Deno.test.ignore;
+const test = testsIf(Deno.build.os !== "windows", LANDING);
 
 const CONFIG = fileURLToPath(new URL("../../../deno.json", import.meta.url));
 

@@ -28,7 +28,7 @@ import {
   textLogger,
 } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { LANDING, landingTest, releaseTest, testsIf } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -433,7 +433,7 @@ function contentsOf(directory: string): readonly unknown[] {
   return fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`, "hex")]);
 }
 
-const testOnLinux = Deno.build.os === "linux" ? landingTest : Deno.test.ignore;
+const testOnLinux = testsIf(Deno.build.os === "linux", LANDING);
 
 for (const [release, takeOver] of Object.entries(TAKEOVERS)) {
   for (const noticed of ["before its next write", "within a second", "although its note was deleted earlier"]) {

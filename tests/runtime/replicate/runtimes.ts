@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { bundleFor } from "../../examples/bundle.ts";
 import { find } from "../../examples/programs.ts";
 import { sharedDirectory } from "../../support/directory.ts";
-import { releaseTest, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 
 export const RUNTIMES = {
   deno: (): string[] => [Deno.execPath(), "run", "-A", "-q", "--no-config"],
@@ -27,7 +27,7 @@ export function testInRuntimes(
   runtimes: readonly Runtime[] = RUNTIME_NAMES,
 ): void {
   for (const runtime of runtimes) {
-    (INSTALLED_RUNTIMES.includes(runtime) ? releaseTest : Deno.test.ignore)(
+    testsIf(INSTALLED_RUNTIMES.includes(runtime), RELEASE)(
       `${name} (${runtime})`,
       () => test(runtime),
     );

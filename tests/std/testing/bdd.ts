@@ -10,7 +10,7 @@ type Hook = () => void | Promise<void>;
 type Body = (t: Deno.TestContext) => void | Promise<void>;
 type Args<F> = [name: string, fn: F] | [name: string, options: Options, fn: F];
 type HookName = "beforeAll" | "afterAll" | "beforeEach" | "afterEach";
-type Suite = Record<HookName, Hook[]> & { readonly tier: Tier; readonly steps: Test[] };
+type Suite = Record<HookName, Hook[]> & { readonly tier: Tier; readonly steps: Test[]; hasOmittedSteps?: boolean };
 
 /** The suites that are being declared, outermost first. */
 const open: Suite[] = [];
@@ -26,6 +26,10 @@ export function describe(...args: Args<() => void>): void {
     if (returned instanceof Promise) throw new Error("describe() must declare its tests synchronously");
   } finally {
     open.pop();
+  }
+  if (suite.hasOmittedSteps && suite.steps.length === 0) {
+    for (const outer of open) outer.hasOmittedSteps = true;
+    return;
   }
   register({
     ...options,
@@ -77,7 +81,8 @@ function register(test: Test): void {
   const suite = open.at(-1);
   if (suite === undefined) return Deno.test(test);
   const step = applySelection({ ...test, tier: latestTier(test.tier, suite.tier) });
-  if (step !== null) suite.steps.push(step);
+  if (step === null) suite.hasOmittedSteps = true;
+  else suite.steps.push(step);
 }
 
 async function around(before: readonly Hook[], after: readonly Hook[], body: Hook): Promise<void> {
