@@ -4,8 +4,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { positionOf } from "../configuration.ts";
-import { type NodeId, payloadSize } from "../entry.ts";
-import type { Append } from "../message.ts";
+import type { NodeId } from "../entry.ts";
+import type { Append, PeerMessage } from "../message.ts";
 import type { Node } from "../node.ts";
 import type { Progress } from "../progress.ts";
 import type { Snapshot } from "../snapshot.ts";
@@ -113,16 +113,24 @@ export interface Probing {
   readonly wait: number;
 }
 
-/**
- * The reducer repeats a probe for every response to a heartbeat. On a congested link, the responses of many seconds arrive
- * before the probe does, so its copies would add more to the queue than the link can carry.
- */
-export function isLargeProbe(node: Node, { entries, to }: Append): boolean {
+export function isProbe(node: Node, { to }: Append): boolean {
   const progress = progressOf(node, to);
-  return O.isSome(progress) && progress.value.state === "probe" && payloadSize(entries) > MAX_SMALL_BYTES;
+  return O.isSome(progress) && progress.value.state === "probe";
 }
 
-/** Returns none if the large probe `append` must be dropped. The wait between copies doubles from one tick to an election timeout. */
+/**
+ * Whether a probe answers its own rejection. The reducer never searches below what a follower has acknowledged, so with one
+ * that has lost its storage, the two would exchange these messages without a pause.
+ */
+export function repeatsRejected({ prev, to }: Append, cause: PeerMessage | null): boolean {
+  return cause?.type === "AppendResponse" && O.isSome(cause.hint) && cause.from === to && cause.index === prev.index;
+}
+
+/**
+ * Returns none if the large probe `append` must be dropped. The reducer repeats a probe for every response to a heartbeat. On a
+ * congested link, the responses of many seconds arrive before the probe does, so its copies would add more to the queue than the
+ * link can carry. The wait between copies therefore doubles, from one tick to an election timeout.
+ */
 export function afterProbe(node: Node, before: Option<Probing>, append: Append, tick: number): Option<Probing> {
   const { prev: { index: prev }, term } = append;
   const isCopy = O.isSome(before) && before.value.term === term && before.value.prev === prev;

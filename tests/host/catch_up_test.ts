@@ -93,7 +93,7 @@ Deno.test("startHost: a snapshot that never arrives causes one warning, and a sl
   await using lost = await withFollowerBehind([]);
   await lost.clock.advance(40_000);
   assertEquals(warnings.length, 1);
-  assertMatch(warnings[0], /node 1 has sent node 3 a snapshot 4 times .* It has 5 bytes/);
+  assertMatch(warnings[0], /node 1 hears from node 3, but its InstallSnapshot of \d{3} bytes/);
 });
 
 Deno.test("startHost: a follower that was down for its large snapshot gets another in time for a transfer", async () => {

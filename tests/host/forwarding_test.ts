@@ -275,7 +275,7 @@ Deno.test("forward, FWD-8: under a leader without the option, requests fail at o
   const requests = Promise.all([cluster.host(2).propose("a"), cluster.host(2).read()]);
   for (const result of await cluster.clock.waitFor(requests, 0)) {
     assertEquals(failureOf(result), ["NotLeader", false]);
-    assertStringIncludes(left(result).message, "without the option forward");
+    assertStringIncludes(left(result).message, "without the option forward, or the network drops that field");
   }
   assertEquals(cluster.sent.filter(({ type }) => type.includes("Batch")), []);
   upgraded = [1, 2, 3];
@@ -361,6 +361,7 @@ Deno.test("forward: copies of large batches do not congest a link that is faster
 });
 
 Deno.test("forward: a slow link recovers from a lost answer", async () => {
+  using _ = captureWarnings(); // an answer takes over 4 s
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
   const link = slowLink(cluster, 2_600);
   cluster.delaysOf = ({ type }) => {
@@ -386,6 +387,7 @@ landingTest("forward: pauses between large batches do not let their copies conge
 });
 
 Deno.test("forward: lost copies and an earlier delay do not keep a batch from being repeated", async () => {
+  using _ = captureWarnings(); // an answer takes over 4 s
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
   const propose = () => cluster.host(2).propose("x".repeat(5_000));
   cluster.delaysOf = ({ type }) => type === "ProposeBatch" ? [4_500] : [1];

@@ -39,8 +39,10 @@ export function firstAttempt(bytes: number): Attempts {
   return { bytes, copies: 1, ticksSinceFirst: 0, ticksSinceLast: 0 };
 }
 
-export function afterTick(attempts: Attempts): Attempts {
-  return { ...attempts, ticksSinceFirst: attempts.ticksSinceFirst + 1, ticksSinceLast: attempts.ticksSinceLast + 1 };
+/** The wait for a batch that travels in parts begins when its last part has arrived (PART-7). */
+export function afterTick(attempts: Attempts, isInParts: boolean): Attempts {
+  const ticksSinceLast = isInParts ? 0 : attempts.ticksSinceLast + 1;
+  return { ...attempts, ticksSinceFirst: attempts.ticksSinceFirst + 1, ticksSinceLast };
 }
 
 /** The ticks between the last copy and the next. */

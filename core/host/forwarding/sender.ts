@@ -153,9 +153,11 @@ export function mayRead(state: SenderState, view: View): boolean {
   return route !== "Wait" && route !== "Local" && state.reading === null;
 }
 
-/** Whether a batch of commands waits for the answer of the node's current leader. */
-export function isProposing(state: SenderState, view: View): boolean {
-  return state.proposing !== null && isCurrent(state, view, state.proposing.message);
+/** The batches that wait for an answer of the node's current leader. */
+export function awaitedBatches(state: SenderState, view: View): readonly BatchRequest[] {
+  return [state.proposing, state.reading].flatMap((batch) => batch?.message ?? []).filter((message) =>
+    isCurrent(state, view, message)
+  );
 }
 
 // ---- Requests ----
@@ -305,7 +307,7 @@ function tick(before: SenderState, view: View): SenderStep {
 function repeatIfDue(state: SenderState, view: View, kind: "proposing" | "reading"): SenderStep {
   const batch = state[kind];
   if (batch === null) return [state, []];
-  const waited = repeat.afterTick(batch.attempts);
+  const waited = repeat.afterTick(batch.attempts, kind === "proposing" && view.isBusy);
   const wait = repeat.repeatTicks(state.link, waited, view.electionTick);
   const isDue = waited.ticksSinceLast >= wait && isCurrent(state, view, batch.message);
   const [link, attempts] = isDue ? repeat.afterCopy(state.link, waited, wait) : [state.link, waited];

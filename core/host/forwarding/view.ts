@@ -16,14 +16,23 @@ export interface View {
   readonly applied: EntryId;
   /** The last entry in the log. */
   readonly last: EntryId;
-  /** A leader's proposals wait while a write is in flight, so that they share the next one, and during a transfer. */
+  /**
+   * Whether proposals must wait. A leader's do while a write is in flight, so that they share the next one, and while it transfers
+   * leadership. A follower's do while it sends parts to its leader.
+   */
   readonly isBusy: boolean;
   readonly uncommittedEntries: number;
   readonly uncommittedBytes: number;
   readonly electionTick: number;
 }
 
-export function viewOf(node: Node, applied: EntryId, wasMember: boolean, isWriting: boolean): View {
+/** What only the shell knows. */
+interface HostFacts extends Pick<View, "applied" | "wasMember"> {
+  readonly isWriting: boolean;
+  readonly isSendingParts: boolean;
+}
+
+export function viewOf(node: Node, { applied, isSendingParts, isWriting, wasMember }: HostFacts): View {
   const isLeader = node.role === "leader";
   return {
     id: node.id,
@@ -34,7 +43,7 @@ export function viewOf(node: Node, applied: EntryId, wasMember: boolean, isWriti
     wasMember,
     applied,
     last: node.log.last,
-    isBusy: isLeader && (isWriting || O.isSome(node.own.transfer)),
+    isBusy: isLeader ? isWriting || O.isSome(node.own.transfer) : isSendingParts,
     uncommittedEntries: node.log.lastIndex - node.commit,
     uncommittedBytes: isLeader ? node.own.uncommittedSize : 0,
     electionTick: node.options.electionTick,

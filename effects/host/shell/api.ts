@@ -23,6 +23,11 @@ export interface StartHostOptions<State = undefined, Command = never, Reply = ne
    * one call. Do not modify the state. If it throws or rejects, the host stops.
    */
   onStateChange?(state: State): unknown;
+  /**
+   * The size of the largest message that `send` may get, in UTF-8 bytes of its JSON, and at least 1,024. Larger messages travel
+   * in parts, which all nodes must understand: upgrade them to 0.14.0 first. Default: `Infinity`.
+   */
+  readonly maxMessageBytes?: number;
   /** Called with each warning. If it throws or rejects, the host stops. Default: `console.warn`. */
   readonly onWarning?: (message: string) => unknown;
 }

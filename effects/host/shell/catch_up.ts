@@ -1,26 +1,25 @@
 // What a leader remembers for the decisions in core/host/catch_up.ts. The reducer sends a peer nothing more until it
 // learns the outcome of its snapshot, and only the host can report that (rule 3).
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
+import { type NodeId, payloadSize } from "../../../core/entry.ts";
 import {
   afterProbe,
   afterSnapshot,
   afterTick,
   type Heartbeats,
-  isLargeProbe,
+  isProbe,
+  MAX_SMALL_BYTES,
   neededBy,
   type Probing,
+  repeatsRejected,
   type SnapshotTransfer,
   statusOf,
 } from "../../../core/host/catch_up.ts";
 import type { InstallSnapshot, PeerMessage, SnapshotStatus } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Warn } from "./settings.ts";
+import type { Parts } from "./parts.ts";
 
 const NO_HEARTBEATS: Heartbeats = { sent: 0, answered: 0 };
-
-/** With the doubling wait, this many copies take 15 election timeouts. */
-const LOST_COPIES_BEFORE_WARNING = 4;
 
 export class CatchUp {
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
@@ -29,11 +28,13 @@ export class CatchUp {
   readonly #heartbeats = new Map<NodeId, Heartbeats>();
   /** The tick at which the reducer has sent each peer a snapshot whose outcome it has not been given. */
   readonly #unreported = new Map<NodeId, number>();
-  readonly #warn: Warn;
+  readonly #parts: Parts;
+  /** The message to which the reducer is responding in this turn. */
+  #lastReceived: PeerMessage | null = null;
   #ticks = 0;
 
-  constructor(warn: Warn) {
-    this.#warn = warn;
+  constructor(parts: Parts) {
+    this.#parts = parts;
   }
 
   /** Notes an outgoing message. Returns false if it must be dropped, which to Raft is a loss. */
@@ -41,7 +42,9 @@ export class CatchUp {
     const { to } = message;
     if (message.type === "Heartbeat") this.#countHeartbeat(to, "sent");
     if (message.type === "InstallSnapshot") return this.#shouldSendSnapshot(node, message);
-    if (message.type !== "Append" || !isLargeProbe(node, message)) return true;
+    if (message.type !== "Append" || !isProbe(node, message)) return true;
+    if (this.#parts.hasTransfer(to) || repeatsRejected(message, this.#lastReceived)) return false;
+    if (payloadSize(message.entries) <= MAX_SMALL_BYTES) return true;
     const probing = afterProbe(node, O.fromNullable(this.#probes.get(to)), message, this.#ticks);
     if (O.isSome(probing)) this.#probes.set(to, probing.value);
     return O.isSome(probing);
@@ -53,19 +56,28 @@ export class CatchUp {
   }
 
   received(message: PeerMessage): void {
+    this.#lastReceived = message;
     if (message.type === "HeartbeatResponse") this.#countHeartbeat(message.from, "answered");
   }
 
   tick(node: Node): void {
     this.#ticks++;
     for (const [peer, transfer] of this.#transfers) {
+      if (this.#parts.hasTransfer(peer)) continue; // PART-7
       this.#transfers.set(peer, afterTick(node, transfer, this.#heartbeats.get(peer) ?? NO_HEARTBEATS));
     }
     this.#heartbeats.clear();
+    for (const [peer, probing] of this.#probes) {
+      // Parts are acknowledged, so a probe in parts will arrive. The follower then needs time to store it.
+      if (this.#parts.hasTransfer(peer)) {
+        this.#probes.set(peer, { ...probing, repeatAt: this.#ticks + node.options.electionTick });
+      }
+    }
   }
 
   /** Passes each new outcome to `report`. One that is still unknown after an election timeout is a failure. */
   review(node: Node, report: (status: SnapshotStatus) => void): void {
+    this.#lastReceived = null;
     for (const [peer, transfer] of this.#transfers) {
       const status = statusOf(node, peer, transfer);
       if (status === "Over") this.#transfers.delete(peer);
@@ -88,12 +100,6 @@ export class CatchUp {
     const before = this.#transfers.get(to);
     const transfer = afterSnapshot(node, O.fromNullable(before), snapshot);
     if (O.isNone(transfer)) return false;
-    if (before?.copies === LOST_COPIES_BEFORE_WARNING) {
-      this.#warn(
-        `has sent node ${to} a snapshot ${before.copies} times without an acknowledgement. It has ${before.bytes} ` +
-          "bytes, and more as JSON. Check that your network carries a message of that size, and that the node can store it.",
-      );
-    }
     this.#transfers.set(to, transfer.value);
     return true;
   }

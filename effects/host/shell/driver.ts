@@ -13,10 +13,12 @@ import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
+import { CommitHold } from "./commit_hold.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { snapshotIndex, Snapshots } from "./snapshots.ts";
+import { Stalls } from "./stalls.ts";
 import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
@@ -30,6 +32,8 @@ export class Driver {
   /** Whether a command or a snapshot has been applied since the program was last notified. */
   hasNewState: boolean;
   readonly replica: Replica;
+  readonly commitHold: CommitHold;
+  readonly stalls: Stalls;
   readonly writes: WriteQueue;
   /** The reducer's last answer to each ticket in this turn. */
   readonly answers: Map<Ticket, Appended | ReadReady | Rejected> = new Map();
@@ -50,7 +54,9 @@ export class Driver {
     this.#network = network;
     this.#wasMember = settings.voters.includes(node.id) || isMember(node);
     this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
-    this.#catchUp = new CatchUp(warn);
+    this.#catchUp = new CatchUp(network.parts);
+    this.commitHold = new CommitHold(network);
+    this.stalls = new Stalls(settings, network, warn);
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
@@ -64,12 +70,16 @@ export class Driver {
   }
 
   get view(): View {
-    return viewOf(this.node, this.applied, this.#wasMember, this.writes.isWriting);
+    const { applied, node, writes: { isWriting } } = this;
+    const isSendingParts = O.isSome(node.lead) && this.#network.parts.hasTransfer(node.lead.value);
+    return viewOf(node, { applied, isSendingParts, isWriting, wasMember: this.#wasMember });
   }
 
   /** Like `give`, for a peer's message. */
   receive(message: PeerMessage): Outbox {
     this.#catchUp.received(message);
+    this.commitHold.received(message);
+    this.stalls.heardFrom(this.node, message.from);
     return this.give(message);
   }
 
@@ -102,10 +112,12 @@ export class Driver {
   tick(): void {
     const random = this.#settings.random.next();
     if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
+    if (this.node.role === "leader") this.commitHold.tick();
     // Without the offset, hosts that have the same seed would split their votes in every election.
     this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
     this.writes.storeCommit();
     this.#catchUp.tick(this.node);
+    this.stalls.tick(this.node);
   }
 
   /** Call after the requests have seen this turn's answers and results. */
@@ -125,6 +137,7 @@ export class Driver {
 
   #step(message: Message): Outbox {
     const [node, outbox] = this.#settings.step(this.node, message);
+    if (node.term !== this.node.term) this.#network.parts.cancel();
     this.node = node;
     this.#wasMember ||= isMember(node);
     return outbox;
@@ -172,8 +185,10 @@ export class Driver {
   }
 
   #route(message: PeerMessage | Persisted): void {
-    if (message.type === "Persisted" || message.to === this.node.id) this.#reports.push(message);
-    else if (this.#catchUp.shouldSend(this.node, message)) this.#network.send(message);
+    if (message.type === "Persisted" || message.to === this.node.id) return void this.#reports.push(message);
+    if (!this.#catchUp.shouldSend(this.node, message)) return;
+    this.stalls.sent(message);
+    this.commitHold.send(message);
   }
 
   #apply(entry: Entry): void {

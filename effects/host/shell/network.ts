@@ -1,7 +1,11 @@
 // The boundary between a host and the user's network: JSON leaves through `send`, and arrives through `receive`.
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
+import type { NodeId } from "../../../core/entry.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
+import { MAX_TRANSFER_LENGTH, type PartMessage } from "../../../core/host/parts/protocol.ts";
+import { isValidPart } from "../../../core/host/parts/receiver.ts";
+import { maxBytesOf, utf8Length } from "../../../core/host/parts/sizes.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
@@ -11,23 +15,33 @@ import { bytesWith } from "../../json/text_bytes.ts";
 import { TEXT_DIALECT } from "../../json/text_dialect.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 import { peerMessageIn } from "../codecs.ts";
-import { BATCH_MESSAGE, isBatch, OFFER } from "./forwarding/codec.ts";
+import { Parts } from "./parts.ts";
 import { pooledEncoder } from "./pooled_text.ts";
 import type { Settings, Warn } from "./settings.ts";
+import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage } from "./shell_messages.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
+const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
+
+/** A host also answers ids that are not members, so the errors for them must not accumulate. */
+const MAX_ERRORS = 1_000;
 
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
   | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean }
   /** A forwarded batch of requests, or the response to one. */
-  | { readonly type: "Batch"; readonly message: BatchMessage };
+  | { readonly type: "Batch"; readonly message: BatchMessage }
+  /** A part of a large message, or the response to one. */
+  | { readonly type: "Part"; readonly message: PartMessage };
 
 export class Network {
   /** The last error of `send`, which may explain a timeout. */
   sendFailure?: { readonly cause: unknown };
   /** The last message that the reducer has refused. */
   lastRefused?: PeerMessage;
+  /** The last error of `send` for each peer, which may explain a stall. */
+  readonly errors: Map<NodeId, unknown> = new Map();
+  readonly parts: Parts;
   readonly #settings: Settings;
   readonly #codec: t.Type<PeerMessage, unknown>;
   readonly #warn: Warn;
@@ -37,17 +51,52 @@ export class Network {
   constructor(settings: Settings, warn: Warn) {
     this.#warn = warn;
     this.#settings = settings;
+    this.parts = new Parts(settings, (to, json) => this.#transmit(to, json));
     const codecs = messageCodecs({ ...TEXT_DIALECT, payload: bytesWith(pooledEncoder()) });
     this.#codec = peerMessageIn(codecs, settings.id);
   }
 
-  /** Never rejects. The network may lose any message (rule 3), so an error of `send` is only remembered. */
-  async send(message: PeerMessage | BatchMessage): Promise<void> {
+  /** Never throws. The network may lose any message (rule 3), so an error is only remembered. */
+  send(message: PeerMessage | BatchMessage): void {
     try {
-      if (!this.#isClosed) await this.#settings.send(message.to, this.#encode(message));
-    } catch (cause) {
-      this.sendFailure = { cause };
+      const json = this.#encode(message);
+      if (this.mayNeedParts(message)) this.parts.send(message.to, JSON.stringify(json));
+      else this.#transmit(message.to, json);
+    } catch (error) {
+      this.#remember(message.to, error); // it is too long for a string
     }
+  }
+
+  /** Only messages with data can exceed the limit, and only they wait for a transfer (PART-2). */
+  mayNeedParts(message: PeerMessage | BatchMessage): boolean {
+    const { maxMessageBytes } = this.#settings;
+    if (maxMessageBytes === Infinity) return false;
+    if (message.type !== "Append" && message.type !== "ProposeBatch") return message.type === "InstallSnapshot";
+    const payloads = message.type === "Append" ? message.entries.map(({ data }) => data) : message.commands;
+    return this.parts.hasTransfer(message.to) || maxBytesOf(payloads) > maxMessageBytes;
+  }
+
+  /** The bytes of its JSON, for a warning. */
+  sizeOf(message: PeerMessage | BatchMessage): string {
+    try {
+      return `${utf8Length(JSON.stringify(this.#encode(message)))}`;
+    } catch {
+      return `over ${MAX_TRANSFER_LENGTH}`;
+    }
+  }
+
+  /** Passes each message of a transfer to `accept`, once all its parts have arrived. */
+  receivePart(part: PartMessage, accept: (received: Received) => void): void {
+    this.parts.receive(part, (text) => {
+      const all: unknown = E.toUnion(E.tryCatch(() => JSON.parse(text), () => null));
+      if (!Array.isArray(all)) return void this.#drop(ALTERED_PART);
+      for (const json of all) {
+        const received = this.decode(json);
+        // A program may have authenticated the field `from` of the parts.
+        if (received?.message.from === part.from && received.type !== "Part") accept(received);
+        else this.#drop(ALTERED_PART);
+      }
+    });
   }
 
   /** Accepts only a complete message of a peer for this node (rule 3), and returns null for anything else. */
@@ -56,12 +105,14 @@ export class Network {
     try {
       // On a broadcast channel, messages for other nodes are normal.
       if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
-      const decoded: t.Validation<PeerMessage | BatchMessage> =
-        (isObject(json) && isBatch(json) ? BATCH_MESSAGE : this.#codec).decode(json);
+      const decoded: t.Validation<PeerMessage | ShellMessage> =
+        (isObject(json) && isShellMessage(json) ? SHELL_MESSAGE : this.#codec).decode(json);
       if (E.isLeft(decoded)) return this.#drop(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
       const message = decoded.right;
       if (message.from === id) return this.#drop("Its sender has this node's id.");
-      return isBatch(message) ? { type: "Batch", message } : { type: "Message", message, isOffer: OFFER.is(json) };
+      if (!isShellMessage(message)) return { type: "Message", message, isOffer: OFFER.is(json) };
+      if (message.type !== "Part" && message.type !== "PartResponse") return { type: "Batch", message };
+      return message.type === "Part" && !isValidPart(message) ? this.#drop(ALTERED_PART) : { type: "Part", message };
     } catch {
       return this.#drop(PASS_JSON); // reading it has thrown
     }
@@ -77,8 +128,22 @@ export class Network {
     this.#isClosed = true;
   }
 
+  async #transmit(to: NodeId, json: unknown): Promise<void> {
+    try {
+      if (!this.#isClosed) await this.#settings.send(to, json);
+    } catch (error) {
+      this.#remember(to, error);
+    }
+  }
+
+  #remember(to: NodeId, cause: unknown): void {
+    this.sendFailure = { cause };
+    if (this.errors.size >= MAX_ERRORS) this.errors.clear();
+    this.errors.set(to, cause);
+  }
+
   #encode(message: PeerMessage | BatchMessage): unknown {
-    if (isBatch(message)) return BATCH_MESSAGE.encode(message);
+    if (isShellMessage(message)) return SHELL_MESSAGE.encode(message);
     const json = this.#codec.encode(message);
     return this.#settings.forward && isFromLeader(message) ? Object.assign(Object(json), { forward: true }) : json;
   }

@@ -1,5 +1,6 @@
 // Validates the options of `startHost`, and fills in their defaults.
 import * as E from "fp-ts/lib/Either.js";
+import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
 import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../../../core/options.ts";
 import { step } from "../../../core/step.ts";
 import { isObject } from "../../json/struct.ts";
@@ -21,6 +22,7 @@ export interface Settings extends Required<Omit<GivenOptions, "snapshotEvery">> 
 
 const DEFAULTS = {
   forward: false,
+  maxMessageBytes: Infinity,
   tickMs: 100,
   raft: {},
   clock: systemClock,
@@ -31,8 +33,8 @@ const DEFAULTS = {
   onWarning: (message: string): void => console.warn(message),
 };
 
-/** Releases without these options have refused them as own fields, but a program's class may have methods of these names. */
-const NOT_INHERITED: readonly string[] = ["onStateChange", "onWarning"];
+/** Releases without these options have refused them as own fields, but a program's class may have members of these names. */
+const NOT_INHERITED: readonly string[] = ["maxMessageBytes", "onStateChange", "onWarning"];
 
 const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>> = {
   id: ["a positive integer", isPositiveInteger],
@@ -41,6 +43,10 @@ const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [st
   send: ["a function", isFunction],
   machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
   forward: ["true or false", (forward) => typeof forward === "boolean"],
+  maxMessageBytes: [
+    `a number of at least ${MIN_MESSAGE_BYTES}`,
+    (bytes) => typeof bytes === "number" && bytes >= MIN_MESSAGE_BYTES,
+  ],
   onLeaderChange: ["a function", isFunction],
   onStateChange: ["a function", isFunction],
   onWarning: ["a function", isFunction],

@@ -3,7 +3,8 @@
 // - turns.ts takes each *input* (a tick, a message, a finished write, new requests), and handles it in one *turn*.
 // - driver.ts steps the reducer, and carries out its effects with the parts in the next four items.
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
-// - network.ts encodes and decodes messages.
+// - network.ts encodes and decodes messages, and parts.ts carries the large ones. commit_hold.ts omits needless appends,
+//   and stalls.ts warns if messages have no effect.
 // - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),

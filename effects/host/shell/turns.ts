@@ -22,7 +22,7 @@ import type { Settings, Warn } from "./settings.ts";
 type Input =
   /** `tickMs` have passed. */
   | { readonly type: "Tick" }
-  /** A well-formed `Message` or `Batch` has arrived from a peer. */
+  /** A well-formed `Message`, `Batch` or `Part` has arrived from a peer. */
   | Received
   /** A write is durable, and these messages have waited for it. */
   | { readonly type: "Written"; readonly messages: Persist["then"] }
@@ -85,6 +85,7 @@ export class Turns {
 
   close(): Promise<void> {
     this.#isRunning = false;
+    this.driver.commitHold.release();
     this.#network.close();
     this.#cancelTick();
     try {
@@ -130,12 +131,15 @@ export class Turns {
     switch (input.type) {
       case "Tick":
         this.driver.tick();
+        this.#network.parts.tick(); // after the heartbeats (PART-2)
         this.requests.ticks++;
         return this.forwarding?.sender.tick();
       case "Message":
         return this.#handleMessage(input.message, input.isOffer);
       case "Batch":
         return this.#handleBatch(input.message);
+      case "Part":
+        return this.#network.receivePart(input.message, (received) => this.#accept(received));
       case "Written":
         return this.driver.deliver(input.messages);
       case "Requested": // every turn starts the new requests
@@ -159,7 +163,7 @@ export class Turns {
         return this.forwarding?.leader.give({ type: "Request", view: this.driver.view, request: message });
       case "ProposeBatchResponse":
       case "ReadBatchResponse":
-        return this.forwarding?.sender.give({ type: "Response", view: this.driver.view, response: message });
+        return this.forwarding?.sender.receive(message);
     }
   }
 

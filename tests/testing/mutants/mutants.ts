@@ -10,6 +10,7 @@ import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
 import { HOST } from "./list/host.ts";
 import { HOST_FORWARDING } from "./list/host_forwarding.ts";
+import { HOST_PARTS } from "./list/host_parts.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { MACHINES } from "./list/machines.ts";
 import { PEERS } from "./list/peers.ts";
@@ -40,4 +41,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...HOST,
   ...HOST_FORWARDING,
   ...MACHINES,
+  ...HOST_PARTS,
 ];

@@ -38,7 +38,7 @@ export class ForwardingLeader {
   #execute(effect: LeaderEffect): void {
     switch (effect.type) {
       case "Send":
-        return void this.#network.send(effect.message);
+        return this.#network.send(effect.message);
       case "Append":
         return this.#append(effect.batch);
       case "Confirm":

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { proposal } from "../../../../core/entry.ts";
 import {
-  isProposing,
+  awaitedBatches,
   mayPropose,
   mayRead,
   newSender,
@@ -12,6 +12,7 @@ import {
   type SenderState,
   stepSender,
 } from "../../../../core/host/forwarding/sender.ts";
+import type { BatchResponse } from "../../../../core/host/forwarding/protocol.ts";
 import { routeOf } from "../../../../core/host/forwarding/route.ts";
 import type { PeerMessage, Ticket } from "../../../../core/message.ts";
 import { randomName, systemRandom } from "../../../runtime/random/random.ts";
@@ -39,6 +40,8 @@ export class ForwardingSender {
   /** The id is not from the host's `random`, whose seed would give a restarted node the same one (FWD-4). */
   #state: SenderState = newSender(randomName(systemRandom, 12));
   readonly #shedder: Shedder;
+  /** The number of responses of each type. A late one counts too, because it shows that the network carries batches. */
+  readonly #responses = { ProposeBatchResponse: 0, ReadBatchResponse: 0 };
 
   constructor(driver: Driver, requests: Requests, network: Network, settings: Settings) {
     this.#shedder = new Shedder(requests, settings);
@@ -63,7 +66,7 @@ export class ForwardingSender {
       } else if (mayRead(this.#state, view)) {
         batch.phase = "closed"; // a later read may follow a write that this index does not include
         const submission = this.#register(batch);
-        this.give({ type: "Read", view, ticket: batch.ticket });
+        this.#give({ type: "Read", view, ticket: batch.ticket });
         do yield "read forwarded"; while (this.#state.reading?.ticket === batch.ticket);
         this.#unregister(batch);
         if (submission.readIndex !== undefined) return yield* this.#stateAt(submission.readIndex);
@@ -76,25 +79,34 @@ export class ForwardingSender {
   /** Call before Raft handles a message of a leader. */
   hear(message: PeerMessage, isOffer: boolean): void {
     const hasMore = message.type === "Append" && message.commit > message.prev.index + message.entries.length;
-    this.give({ type: "Heard", view: this.#driver.view, message: { term: message.term, isOffer, hasMore } });
+    this.#give({ type: "Heard", view: this.#driver.view, message: { term: message.term, isOffer, hasMore } });
+  }
+
+  receive(response: BatchResponse): void {
+    this.#responses[response.type]++;
+    this.#give({ type: "Response", view: this.#driver.view, response });
   }
 
   tick(): void {
     const { view } = this.#driver;
-    this.#shedder.tick(isProposing(this.#state, view));
-    this.give({ type: "Tick", view });
+    const awaited = awaitedBatches(this.#state, view);
+    this.#shedder.tick(awaited.some(({ type }) => type === "ProposeBatch"));
+    this.#give({ type: "Tick", view });
+    for (const message of awaited) {
+      this.#driver.stalls.observe(message.type, this.#responses[`${message.type}Response`], message);
+    }
   }
 
   /** Call once in each turn, before the new requests start. */
   advance(): void {
-    this.give({ type: "Advance", view: this.#driver.view, results: this.#driver.results });
+    this.#give({ type: "Advance", view: this.#driver.view, results: this.#driver.results });
     while (true) {
       const returned = this.#submissions.get(nextReturned(this.#state));
       if (returned === undefined || !this.#propose(returned.batch)) return;
     }
   }
 
-  give(input: SenderInput): void {
+  #give(input: SenderInput): void {
     const [state, outbox] = stepSender(this.#state, input);
     this.#state = state;
     for (const effect of outbox) this.#execute(effect);
@@ -108,7 +120,7 @@ export class ForwardingSender {
     if (batch.requests.size === 0) return true;
     batch.phase = "submitted";
     const commands = this.#register(batch).requests.map(({ data }) => data);
-    this.give({ type: "Propose", view, ticket: batch.ticket, commands });
+    this.#give({ type: "Propose", view, ticket: batch.ticket, commands });
     return true;
   }
 
@@ -127,7 +139,7 @@ export class ForwardingSender {
       if (batch.phase === "submitted") this.#shedder.count(request, outcome);
       if (batch.requests.size > 0) return;
       this.#unregister(batch);
-      this.give({ type: "Abandon", ticket: batch.ticket });
+      this.#give({ type: "Abandon", ticket: batch.ticket });
     };
     return submission;
   }
@@ -138,7 +150,7 @@ export class ForwardingSender {
   }
 
   #execute(effect: SenderEffect): void {
-    if (effect.type === "Send") return void this.#network.send(effect.message);
+    if (effect.type === "Send") return this.#network.send(effect.message);
     const { ticket } = effect;
     const submission = this.#submissions.get(ticket);
     if (submission === undefined) return; // an earlier effect has ended its last request
@@ -152,7 +164,7 @@ export class ForwardingSender {
         );
         if (E.isLeft(appended)) return finishAll(batch, appended);
         const { index: first, term } = appended.right;
-        return this.give({ type: "Appended", batch: { ticket, term, first, count: requests.length } });
+        return this.#give({ type: "Appended", batch: { ticket, term, first, count: requests.length } });
       }
       case "Settle":
         return requests[effect.position]?.finish(

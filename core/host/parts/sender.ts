@@ -1,0 +1,190 @@
+// The side that sends parts to one peer, as a reducer. protocol.ts has the rules.
+import { MAX_SILENT_TIMEOUTS, type Part, type PartResponse, type TransferHeader } from "./protocol.ts";
+import { endOfPart, utf8Length } from "./sizes.ts";
+
+/** A part must cross the link in half an election timeout. By default, this size needs about 0.5 Mbit/s. */
+const MAX_PART_BYTES = 32 * 2 ** 10;
+/** The JSON of a part without its text, with room for the largest numbers. */
+const ENVELOPE_BYTES = 256;
+const INITIAL_WINDOW = 2;
+const MAX_WINDOW = 32;
+/** Waiting messages are joined up to this length. None of them is delivered before the last one has arrived. */
+const MAX_JOINED_LENGTH = 4 * 2 ** 20;
+/** Further messages are dropped while this many wait, or while they have this length. */
+const MAX_WAITING = { count: 1_024, length: 64 * 2 ** 20 };
+
+export interface PartSender {
+  /** The header of the latest transfer. */
+  readonly header: TransferHeader;
+  readonly maxMessageBytes: number;
+  readonly electionTick: number;
+  readonly transfer: Transfer | null;
+  /** The JSON of the messages that wait for the end of the transfer (PART-2). */
+  readonly waiting: readonly string[];
+  /** The number of parts that may be unacknowledged (PART-3). */
+  readonly windowSize: number;
+  /** The usual number of ticks until a part is acknowledged. */
+  readonly delay: number;
+  readonly ticks: number;
+}
+
+interface Transfer {
+  readonly text: string;
+  /** The offset of the first part that has not been sent. */
+  readonly next: number;
+  /** In the order of their offsets. */
+  readonly inFlight: readonly SentPart[];
+  /** The tick of the last acknowledgement, or of the start. */
+  readonly movedAt: number;
+}
+
+interface SentPart {
+  readonly start: number;
+  readonly end: number;
+  readonly firstSentAt: number;
+  readonly lastSentAt: number;
+  /** Whether a later part has been acknowledged. */
+  readonly isOvertaken: boolean;
+}
+
+export type PartSenderInput =
+  /** The JSON of an append, a snapshot or a batch of commands. */
+  | { readonly type: "Message"; readonly json: string }
+  | PartResponse
+  | { readonly type: "Tick" }
+  /** The node's term has changed, so the messages are outdated, and must not delay new ones. */
+  | { readonly type: "Cancel" };
+
+/** A part to send, or the JSON of a message that fits the limit. */
+export type PartSenderEffect = Part | { readonly type: "Whole"; readonly json: string };
+
+type SenderStep = readonly [PartSender, readonly PartSenderEffect[]];
+
+export function newPartSender(settings: Pick<PartSender, "header" | "maxMessageBytes" | "electionTick">): PartSender {
+  return {
+    ...settings,
+    transfer: null,
+    waiting: [],
+    windowSize: INITIAL_WINDOW,
+    delay: settings.electionTick / 2,
+    ticks: 0,
+  };
+}
+
+export function stepPartSender(state: PartSender, input: PartSenderInput): SenderStep {
+  switch (input.type) {
+    case "Message": {
+      const isFull = state.waiting.length >= MAX_WAITING.count || lengthOf(state.waiting) >= MAX_WAITING.length;
+      return isFull ? [state, []] : sendNext({ ...state, waiting: [...state.waiting, input.json] });
+    }
+    case "PartResponse":
+      return sendNext(acknowledge(state, input));
+    case "Tick":
+      return tick({ ...state, ticks: state.ticks + 1 });
+    case "Cancel":
+      return cancel(state);
+  }
+}
+
+/** Whether a transfer runs, and has begun or made progress within the last election timeout. */
+export function isMoving({ electionTick, ticks, transfer }: PartSender): boolean {
+  return transfer !== null && ticks - transfer.movedAt < electionTick;
+}
+
+function sendNext(state: PartSender): SenderStep {
+  const { header, maxMessageBytes, ticks, transfer, waiting } = state;
+  if (transfer !== null) return fillWindow(state, transfer);
+  // Many messages that each fit would still delay the heartbeats, so they must fit together.
+  if (lengthOf(waiting) <= maxMessageBytes && utf8Length(waiting.join("")) <= maxMessageBytes) {
+    return [{ ...state, waiting: [] }, waiting.map((json) => ({ type: "Whole", json }))];
+  }
+  const count = countJoined(waiting);
+  return fillWindow(
+    { ...state, header: { ...header, number: header.number + 1 }, waiting: waiting.slice(count) },
+    { text: `[${waiting.slice(0, count).join()}]`, next: 0, inFlight: [], movedAt: ticks },
+  );
+}
+
+function countJoined(waiting: readonly string[]): number {
+  let length = 0;
+  for (const [i, json] of waiting.entries()) {
+    length += json.length;
+    if (i > 0 && length > MAX_JOINED_LENGTH) return i;
+  }
+  return waiting.length;
+}
+
+function fillWindow(state: PartSender, transfer: Transfer): SenderStep {
+  const { maxMessageBytes, ticks, windowSize } = state;
+  const { inFlight, text } = transfer;
+  const parts: SentPart[] = [];
+  let { next } = transfer;
+  while (next < text.length && inFlight.length + parts.length < windowSize) {
+    const end = endOfPart(text, next, Math.min(maxMessageBytes, MAX_PART_BYTES) - ENVELOPE_BYTES);
+    parts.push({ start: next, end, firstSentAt: ticks, lastSentAt: ticks, isOvertaken: false });
+    next = end;
+  }
+  return sendParts(state, { ...transfer, next, inFlight: [...inFlight, ...parts] }, parts);
+}
+
+function sendParts(state: PartSender, transfer: Transfer, parts: readonly SentPart[]): SenderStep {
+  const { inFlight, next, text } = transfer;
+  const acknowledged = inFlight.reduce((sent, { end, start }) => sent - (end - start), next);
+  const toMessage = ({ end, start }: SentPart): Part => ({
+    type: "Part",
+    ...state.header,
+    length: text.length,
+    acknowledged,
+    offset: start,
+    text: text.slice(start, end),
+  });
+  return [{ ...state, transfer }, parts.map(toMessage)];
+}
+
+function acknowledge(state: PartSender, { end, number, sender, start }: PartResponse): PartSender {
+  const { delay, header, ticks, transfer } = state;
+  if (transfer === null || sender !== header.sender || number !== header.number) return state;
+  if (end === 0) return { ...state, transfer: null }; // PART-5
+  const isCovered = (part: SentPart): boolean => part.start >= start && part.end <= end;
+  const newest = transfer.inFlight.findLast(isCovered);
+  if (newest === undefined) return state;
+  const inFlight = transfer.inFlight.filter((part) => !isCovered(part))
+    .map((part) => part.start < start ? { ...part, isOvertaken: true } : part);
+  const isComplete = inFlight.length === 0 && transfer.next === transfer.text.length;
+  // The answer may be to the first copy of a repeated part.
+  const measured = ticks - newest.firstSentAt;
+  const wasLost = newest.isOvertaken && newest.lastSentAt > newest.firstSentAt;
+  return {
+    ...state,
+    transfer: isComplete ? null : { ...transfer, inFlight, movedAt: ticks },
+    windowSize: nextWindow(state, transfer, measured),
+    delay: wasLost ? delay : delay + (measured - delay) / 4,
+  };
+}
+
+/** PART-3. Only a window that is in use can show that the link has room for more. */
+function nextWindow({ electionTick, windowSize }: PartSender, { inFlight }: Transfer, measured: number): number {
+  if (measured >= electionTick / 3) return Math.max(windowSize - 1, 1);
+  return inFlight.length >= windowSize ? Math.min(windowSize + 1, MAX_WINDOW) : windowSize;
+}
+
+function tick(state: PartSender): SenderStep {
+  const { delay, electionTick, ticks, transfer, windowSize } = state;
+  // By the next transfer, other peers may share the link.
+  if (transfer === null) return [{ ...state, windowSize: Math.min(windowSize, INITIAL_WINDOW) }, []];
+  const silentTicks = ticks - transfer.movedAt;
+  if (silentTicks >= MAX_SILENT_TIMEOUTS * electionTick) return cancel(state);
+  // PART-4. While the link pauses, nothing is overtaken, so only the first part is repeated, and ever more rarely.
+  const wait = Math.min(Math.max(1.5 + 1.5 * delay, silentTicks / 2), electionTick);
+  const due = transfer.inFlight.filter((part, i) => (i === 0 || part.isOvertaken) && ticks - part.lastSentAt >= wait);
+  const inFlight = transfer.inFlight.map((part) => due.includes(part) ? { ...part, lastSentAt: ticks } : part);
+  return sendParts(state, { ...transfer, inFlight }, due);
+}
+
+function cancel(state: PartSender): SenderStep {
+  return [{ ...state, transfer: null, waiting: [] }, []];
+}
+
+function lengthOf(texts: readonly string[]): number {
+  return texts.reduce((sum, { length }) => sum + length, 0);
+}

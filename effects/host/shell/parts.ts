@@ -1,0 +1,75 @@
+// Carries out the effects of the reducers in core/host/parts.
+import type { NodeId } from "../../../core/entry.ts";
+import type { PartMessage } from "../../../core/host/parts/protocol.ts";
+import { type PartReceiver, stepPartReceiver } from "../../../core/host/parts/receiver.ts";
+import {
+  isMoving,
+  newPartSender,
+  type PartSender,
+  type PartSenderInput,
+  stepPartSender,
+} from "../../../core/host/parts/sender.ts";
+import { randomName, systemRandom } from "../../runtime/random/random.ts";
+import type { Settings } from "./settings.ts";
+
+export class Parts {
+  readonly #settings: Settings;
+  readonly #transmit: (to: NodeId, json: unknown) => unknown;
+  readonly #senders = new Map<NodeId, PartSender>();
+  #receiver: PartReceiver = [];
+
+  constructor(settings: Settings, transmit: (to: NodeId, json: unknown) => unknown) {
+    this.#settings = settings;
+    this.#transmit = transmit;
+  }
+
+  hasTransfer(to: NodeId): boolean {
+    return Boolean(this.#senders.get(to)?.transfer);
+  }
+
+  isMoving(to: NodeId): boolean {
+    const sender = this.#senders.get(to);
+    return sender !== undefined && isMoving(sender);
+  }
+
+  send(to: NodeId, json: string): void {
+    if (!this.#senders.has(to)) {
+      const { id: from, maxMessageBytes, raft: { electionTick } } = this.#settings;
+      // Not from the host's `random`, whose seed would give a restarted node the same id.
+      const header = { from, to, sender: randomName(systemRandom, 12), number: 0 };
+      this.#senders.set(to, newPartSender({ header, maxMessageBytes, electionTick }));
+    }
+    this.#give(to, { type: "Message", json });
+  }
+
+  /** Passes the text of a transfer that is now complete to `deliver`. */
+  receive(message: PartMessage, deliver: (json: string) => void): void {
+    if (message.type === "PartResponse") return this.#give(message.from, message);
+    const [receiver, outbox] = stepPartReceiver(this.#receiver, message);
+    this.#receiver = receiver;
+    for (const effect of outbox) {
+      if (effect.type === "Deliver") deliver(effect.json);
+      else this.#transmit(effect.to, effect);
+    }
+  }
+
+  tick(): void {
+    [this.#receiver] = stepPartReceiver(this.#receiver, {
+      type: "Tick",
+      electionTick: this.#settings.raft.electionTick,
+    });
+    for (const to of this.#senders.keys()) this.#give(to, { type: "Tick" });
+  }
+
+  cancel(): void {
+    for (const to of this.#senders.keys()) this.#give(to, { type: "Cancel" });
+  }
+
+  #give(to: NodeId, input: PartSenderInput): void {
+    const before = this.#senders.get(to);
+    if (before === undefined) return;
+    const [sender, outbox] = stepPartSender(before, input);
+    this.#senders.set(to, sender);
+    for (const effect of outbox) this.#transmit(to, effect.type === "Whole" ? JSON.parse(effect.json) : effect);
+  }
+}

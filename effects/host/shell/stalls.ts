@@ -1,0 +1,77 @@
+// Observes the peers for core/host/stalls.ts, and words its warning.
+import type { NodeId } from "../../../core/entry.ts";
+import type { BatchRequest } from "../../../core/host/forwarding/protocol.ts";
+import { NO_STALL, observe, type Stall } from "../../../core/host/stalls.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { reasonOf } from "../../runtime/reason.ts";
+import type { Network } from "./network.ts";
+import type { Settings, Warn } from "./settings.ts";
+
+const CAUSES =
+  "The likely causes are a network that drops such messages or limits their size (set or lower maxMessageBytes), " +
+  "or, on that node, a slow disk, an older release that refuses parts, or a lost storage.";
+
+export class Stalls {
+  readonly #settings: Settings;
+  readonly #network: Network;
+  readonly #warn: Warn;
+  /** A leader has one for each peer, and a follower one for each type of batch. */
+  readonly #stalls = new Map<NodeId | BatchRequest["type"], Stall>();
+  /** The tick of each member's last message. */
+  readonly #heardAt = new Map<NodeId, number>();
+  /** The last message with entries or a snapshot, for each peer that is behind. */
+  readonly #lastSent = new Map<NodeId, PeerMessage>();
+  #ticks = 0;
+
+  constructor(settings: Settings, network: Network, warn: Warn) {
+    this.#settings = settings;
+    this.#network = network;
+    this.#warn = warn;
+  }
+
+  heardFrom({ configuration }: Node, peer: NodeId): void {
+    if (configuration.members.includes(peer)) this.#heardAt.set(peer, this.#ticks);
+  }
+
+  sent(message: PeerMessage): void {
+    // An empty append counts only if it is all that the peer rejects.
+    const isRelevant = message.type === "Append" && (message.entries.length > 0 || !this.#lastSent.has(message.to));
+    if (isRelevant || message.type === "InstallSnapshot") this.#lastSent.set(message.to, message);
+  }
+
+  tick(node: Node): void {
+    this.#ticks++;
+    for (const [peer, message] of this.#lastSent) {
+      const progress = node.role === "leader" ? node.own.progress[node.configuration.members.indexOf(peer)] : undefined;
+      if (progress !== undefined && (progress.match < node.log.lastIndex || progress.state === "probe")) {
+        this.observe(peer, progress.match, message);
+      } else {
+        this.#lastSent.delete(peer);
+        this.#stalls.delete(peer);
+      }
+    }
+  }
+
+  /** Call at each tick while `message` is unacknowledged. `progress` must change with each acknowledgement. */
+  observe(key: NodeId | BatchRequest["type"], progress: number, message: PeerMessage | BatchRequest): void {
+    const { to, type } = message;
+    const network = this.#network;
+    const [stall, shouldWarn] = observe(this.#stalls.get(key) ?? NO_STALL, {
+      progress,
+      silentTicks: this.#ticks - (this.#heardAt.get(to) ?? -Infinity),
+      arePartsMoving: network.parts.isMoving(to),
+      isWholeSnapshot: type === "InstallSnapshot" && !network.parts.hasTransfer(to),
+    }, this.#settings.raft);
+    this.#stalls.set(key, stall);
+    // An error from before the stall would mislead.
+    if (stall.ticks === 0) network.errors.delete(to);
+    if (!shouldWarn) return;
+    const error = network.errors.has(to) ? ` The last error of send was: ${reasonOf(network.errors.get(to))}` : "";
+    this.#warn(
+      `hears from node ${to}, but its ${type} of ${
+        network.sizeOf(message)
+      } bytes as JSON stays unacknowledged. ${CAUSES}${error}`,
+    );
+  }
+}
