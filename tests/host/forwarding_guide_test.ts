@@ -1,6 +1,7 @@
 // The guide's counter and the example's flag `--forward`, as real processes.
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
+import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { spawnProcess } from "../support/process.ts";
@@ -15,29 +16,41 @@ function kill(process: Deno.ChildProcess) {
   return process.status;
 }
 
+const SECRET = "a secret for this test";
+
 /** Three nodes of a program. `ask` repeats a request until the node listens, and returns the status and the text. */
-function threeNodes(cwd: string, program: readonly string[]) {
+function threeNodes(cwd: string, commandOf: (id: number) => readonly string[]) {
   const addresses = freeAddresses(3);
-  const env = Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]]));
-  const start = (id: number, ...flags: string[]) =>
-    spawnProcess(Deno.execPath(), ["run", "-qA", ...program, `${id}`, ...flags], { cwd, env, stderr: "null" });
+  const env = {
+    ...Object.fromEntries(addresses.map((address, i) => [`PORT_${i + 1}`, address.split(":")[1]])),
+    PEERS: addresses.map((address) => `http://${address}`).join(),
+    SECRET,
+  };
+  const start = (id: number, ...flags: string[]) => {
+    const [program, ...args] = commandOf(id);
+    return spawnProcess(program, [...args, `${id}`, ...flags], { cwd, env, stderr: "null" });
+  };
   const ask = (id: number, path: string, init?: RequestInit) =>
     waitFor(`node ${id}`, async () => {
-      const response = await fetch(`http://${addresses[id - 1]}${path}`, { ...init, redirect: "manual" }).catch(() =>
-        null
-      );
+      const all: RequestInit = { headers: { authorization: SECRET }, redirect: "manual", ...init };
+      const response = await fetch(`http://${addresses[id - 1]}${path}`, all).catch(() => null);
       return response !== null && `${response.status} ${(await response.text()).trim()}`;
     });
   const serve = (id: number, path: string) => waitFor("a leader", async () => !(await ask(id, path)).startsWith("503"));
   return { ask, serve, start };
 }
 
-releaseTest("the guide's counter serves at every node, while any one of them is down", async () => {
+const DENO_RUN = [Deno.execPath(), "run", "-qA"];
+
+releaseTest("the guide's counter serves in Deno, Node and Bun, while any one node is down", async () => {
   const cwd = tempDirectory();
-  Deno.writeTextFileSync(`${cwd}/counter.js`, await bundleSource(guideBlocks()[0]));
-  const { ask, serve, start } = threeNodes(cwd, ["counter.js"]);
+  Deno.writeTextFileSync(`${cwd}/counter.mjs`, await bundleSource(guideBlocks()[0]));
+  const runtimes = [undefined, await find(["node"]), await find(["bun"])].map((found) => found ? [found] : DENO_RUN);
+  const { ask, serve, start } = threeNodes(cwd, (id) => [...runtimes[id - 1], "counter.mjs"]);
   const processes = [1, 2, 3].map((id) => start(id, "--new"));
   for (const id of [1, 2, 3]) {
+    assertEquals(await ask(id, "/raft", { method: "POST", headers: { authorization: "wrong" } }), "401 ");
+    assertEquals(await ask(id, "/raft", { method: "POST", body: "{" }), "400 ");
     await serve(id, "/");
     await kill(processes[id - 1]);
     await serve(id % 3 + 1, "/");
@@ -51,18 +64,17 @@ releaseTest("the guide's counter serves at every node, while any one of them is 
 landingTest("the guide's machine applies a repeated id once, and repeats its reply", () => {
   const apply = new Function(`return ${guideBlocks()[1]}`)();
   const state = { count: 0, replies: {} };
-  assertEquals(["a", "__proto__", "a", "__proto__"].map((id) => apply(state, { id, add: 2 })[1]), [2, 4, 2, 4]);
+  assertEquals(["a", "__proto__", "a", "__proto__"].map((id, i) => apply(state, { id, add: 2 }, i)[1]), [2, 4, 2, 4]);
 });
 
 releaseTest(
   "with --forward, the example serves keys at every node, and still redirects membership changes",
   async () => {
     const path = (name: string) => fileURLToPath(new URL(`../../${name}`, import.meta.url));
-    const { ask, serve, start } = threeNodes(tempDirectory(), [
-      "--config",
-      path("deno.json"),
-      path("docs/examples/host.ts"),
-    ]);
+    const { ask, serve, start } = threeNodes(
+      tempDirectory(),
+      () => [...DENO_RUN, "--config", path("deno.json"), path("docs/examples/host.ts")],
+    );
     const processes = [1, 2, 3].map((id) => start(id, "--new", "--forward"));
     const changes = [];
     for (const id of [1, 2, 3]) {

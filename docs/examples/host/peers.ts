@@ -5,6 +5,10 @@ import type { RunningHost } from "@raftfold/raftfold/host";
 
 /** Messages to a peer are dropped while its socket has this many unsent bytes. */
 const MAX_BUFFERED_BYTES = 10_000_000;
+/** A peer confirms that messages arrive with an empty one, a *receipt*, at most this often. */
+const RECEIPT_MS = 1_000;
+/** A connection is replaced if it has waited this long for a receipt. */
+const MAX_SILENCE_MS = 5_000;
 
 export function portOf(id: number): number {
   return Number(Deno.env.get(`PORT_${id}`) ?? 7100 + id);
@@ -18,24 +22,50 @@ export function bypassProxy(): void {
   if (hosts !== "*") Deno.env.set("NO_PROXY", `127.0.0.1,${hosts}`);
 }
 
-const sockets = new Map<number, WebSocket>();
+interface Connection {
+  readonly socket: WebSocket;
+  /** When the first message was sent that no receipt has followed. */
+  waitingSince: number | null;
+}
+
+const connections = new Map<number, Connection>();
 
 /** Drops the message if the peer is down or slow, because Raft repeats what is lost. */
 export function sendToPeer(to: number, json: unknown): void {
   const text = JSON.stringify(json);
-  const socket = sockets.get(to);
-  if (socket === undefined || socket.readyState === WebSocket.CLOSING || socket.readyState === WebSocket.CLOSED) {
-    const newSocket = new WebSocket(`ws://127.0.0.1:${portOf(to)}/raft`);
-    newSocket.onopen = () => newSocket.send(text);
-    sockets.set(to, newSocket);
-  } else if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MAX_BUFFERED_BYTES) {
-    socket.send(text);
+  const connection = connections.get(to);
+  if (connection === undefined || isDead(connection)) {
+    connection?.socket.close();
+    connections.set(to, connect(to, text));
+    return;
   }
+  const { socket } = connection;
+  connection.waitingSince ??= performance.now();
+  if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MAX_BUFFERED_BYTES) socket.send(text);
+}
+
+function connect(to: number, firstText: string): Connection {
+  const socket = new WebSocket(`ws://127.0.0.1:${portOf(to)}/raft`);
+  const connection: Connection = { socket, waitingSince: performance.now() };
+  socket.onopen = () => socket.send(firstText);
+  socket.onmessage = () => connection.waitingSince = null;
+  return connection;
+}
+
+/** If a peer's machine vanishes or a firewall forgets the connection, TCP takes many minutes to notice. */
+function isDead({ socket, waitingSince }: Connection): boolean {
+  const isSilent = waitingSince !== null && performance.now() - waitingSince > MAX_SILENCE_MS;
+  return isSilent || socket.readyState === WebSocket.CLOSING || socket.readyState === WebSocket.CLOSED;
 }
 
 export function acceptPeer(request: Request, host: Pick<RunningHost, "receive">): Response {
   const { response, socket } = Deno.upgradeWebSocket(request);
+  let lastReceiptAt = -Infinity;
   socket.onmessage = ({ data }) => {
+    if (performance.now() - lastReceiptAt >= RECEIPT_MS && socket.readyState === WebSocket.OPEN) {
+      lastReceiptAt = performance.now();
+      socket.send("");
+    }
     const json = Json.parse(data);
     const isValid = E.isRight(json) && host.receive(json.right);
     if (!isValid) socket.close();

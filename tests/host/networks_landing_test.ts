@@ -1,0 +1,93 @@
+// `startHost` on real networks.
+import { assert, assertEquals } from "@std/assert";
+import { stub } from "@std/testing/mock";
+import express from "express";
+import * as O from "fp-ts/lib/Option.js";
+import { once } from "node:events";
+import { acceptPeer, sendToPeer } from "../../docs/examples/host/peers.ts";
+import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
+import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
+import { waitFor } from "../support/wait.ts";
+import { TEXT_MACHINE, type TextHost } from "./host_cluster.ts";
+
+landingTest("on Express with its defaults, a burst, a command of 2 MB and a snapshot of 5 MB arrive", async () => {
+  const hosts = new Map<number, TextHost>();
+  const app = express().use(express.json());
+  app.post("/:id", (request: { params: { id: string }; body: unknown }, response: { end(): void }) => {
+    hosts.get(Number(request.params.id))?.receive(request.body);
+    response.end();
+  });
+  const server = app.listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const statuses: Promise<number>[] = [];
+  const send = (to: number, message: unknown) => {
+    const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(message) };
+    const response = fetch(`http://127.0.0.1:${server.address().port}/${to}`, init);
+    statuses.push(response.then(async (response) => (await response.text(), response.status)));
+  };
+  const start = async (id: number) => {
+    // Each tick is late by as much as a busy machine delays the messages, because all nodes share one thread.
+    const options = { voters: [1, 2, 3], send, machine: TEXT_MACHINE, forward: true, maxMessageBytes: 100_000 };
+    hosts.set(id, await startHost({ ...options, id, storage: memoryHostStorage() }));
+    return hosts.get(id)!;
+  };
+  const patiently = { timeoutMs: 60_000 };
+  try {
+    const pair = [await start(1), await start(2)];
+    for (const host of pair) {
+      (await Promise.all(Array.from({ length: 1_000 }, () => host.propose('"é'.repeat(250), patiently)))).forEach(
+        right,
+      );
+      right(await host.propose("x".repeat(2e6), patiently));
+      for (const one of pair) {
+        right(await one.read(patiently));
+        right(await one.takeSnapshot(patiently));
+      }
+    }
+    const late = await start(3);
+    const state = right(await late.read(patiently));
+    assertEquals([state.length, state === pair[1].state], [5e6, true]);
+    assert(O.isSome(late.node.snapshot) && late.node.snapshot.value.data.length > 5e6, "it needed no snapshot of 5 MB");
+  } finally {
+    for (const host of hosts.values()) await host.close();
+    await Promise.allSettled(statuses);
+    server.closeAllConnections();
+    await new Promise((resolve) => server.close(resolve));
+  }
+  assertEquals(new Set(await Promise.all(statuses)), new Set([200]));
+});
+
+landingTest(
+  "the example's WebSockets replace a connection that has fallen silent, and keep one that works",
+  async () => {
+    const received: unknown[] = [];
+    let connections = 0;
+    await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
+      if (++connections === 1) return Deno.upgradeWebSocket(request).response; // it ignores all messages
+      return acceptPeer(request, { receive: (json) => (received.push(json), json !== "close") });
+    });
+    const { WebSocket: RealSocket } = globalThis;
+    const events: string[] = [];
+    globalThis.WebSocket = class extends RealSocket {
+      constructor(url: string | URL) {
+        super(url);
+        for (const type of ["open", "message", "close"]) this.addEventListener(type, () => events.push(type));
+      }
+    };
+    using _restore = { [Symbol.dispose]: () => globalThis.WebSocket = RealSocket };
+    const sendUntil = (json: string, event: string, count: number) => {
+      sendToPeer(server.addr.port - 7100, json);
+      return waitFor(event, () => events.filter((type) => type === event).length === count);
+    };
+    let now = 0;
+    using _now = stub(performance, "now", () => now);
+    await sendUntil("lost", "open", 1);
+    for (const count of [1, 2]) {
+      now += 6_000;
+      await sendUntil("arrives", "message", count);
+    }
+    await sendUntil("close", "close", 2);
+    assertEquals([received, connections], [["arrives", "arrives", "close"], 2]);
+  },
+);
