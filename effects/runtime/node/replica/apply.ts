@@ -252,8 +252,9 @@ export class Applier<Command, Reply, Query, Answer> {
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
       this.#head++;
-      const command = batch.commands.at(-1);
-      if (command !== undefined && machine.endsBatch?.(command)) break;
+      // A codec may decode a command to undefined, so only the length shows whether there is one.
+      const { commands } = batch;
+      if (commands.length > 0 && machine.endsBatch?.(commands[commands.length - 1])) break;
     }
     // Under sustained load the queue never empties, and it must not keep applied entries alive.
     if (2 * this.#head >= this.#queue.length) {
