@@ -15,10 +15,11 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
+import { onStorageWarning } from "../storage/warnings.ts";
 import type { HostLeader, HostMachine, RunningHost, StartHostOptions } from "./api.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "./replica.ts";
-import { type Settings, settingsOf } from "./settings.ts";
+import { type Settings, settingsOf, type Warn } from "./settings.ts";
 import { Turns } from "./turns.ts";
 
 /** Two hosts with one storage would overwrite each other's votes. */
@@ -63,12 +64,15 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     // Commands and replies pass through the log, where they have no type.
     const machine = options.machine as HostMachine<unknown, unknown, unknown> | undefined;
     // An error of `onWarning` stops the host, so the warnings of the start wait until there is one.
-    const warnings: string[] = [];
-    const warn = (problem: string): void => void warnings.push(`will probably stop at its first snapshot. ${problem}`);
-    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warn);
+    const earlyWarnings: string[] = [];
+    let warn: Warn = (text) => earlyWarnings.push(text);
+    const warnOfCodec = (problem: string): void => warn(`will probably stop at its first snapshot. ${problem}`);
+    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warnOfCodec);
+    onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const started = recoverNode(settings, await storage.read());
     const turns = new Turns(settings, replica, started, () => STORAGES_IN_USE.delete(storage));
-    for (const warning of warnings) turns.warn(warning);
+    warn = turns.warn;
+    for (const text of earlyWarnings) warn(text);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;
   } catch (error) {
     await Promise.resolve().then(() => storage.close?.()).catch(() => {}); // the first error is the one to report
