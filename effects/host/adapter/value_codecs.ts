@@ -17,8 +17,9 @@ const NOT_JSON = "The reply is not plain JSON.";
 export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<Command> {
   const codec = logCodec("commandCodec", given);
   if (given === undefined) return { ...codec, readsWhatItWrites: true };
-  // Parsed JSON shares no memory with its bytes, so `jsonCodec` needs no copy of them, which would cost a fifth of the rate.
-  return given.mediaType === "application/json" ? { ...codec, decode: (data) => asEither(given.decode(data)) } : codec;
+  if (given.mediaType !== "application/json") return codec;
+  // JSON shares no memory with its values, so a codec such as `jsonCodec` is spared the host's copies.
+  return { ...codec, encode: (command) => given.encode(command), decode: (data) => asEither(given.decode(data)) };
 }
 
 /** Plain JSON, or `undefined`. */
