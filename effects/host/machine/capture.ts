@@ -36,6 +36,7 @@ export interface Capture {
   readonly mayHideData: boolean;
   /** The name of a class in it that is known to have such data. */
   readonly privateClass: string | undefined;
+  readonly functions: readonly object[];
 }
 
 /** Comparing or copying this many bytes costs about as much as one value. */
@@ -49,12 +50,19 @@ const TRANSPARENT_KINDS: ReadonlySet<string> = new Set(["Object", NULL_PROTOTYPE
 /** The objects in `captured` are not read again. */
 export function capture(value: unknown, captured?: ReadonlyMap<object, Composite>): Capture {
   if (!isReference(value)) {
-    return { root: comparable(value), size: sizeOf(value), mayHideData: false, privateClass: undefined };
+    return {
+      root: comparable(value),
+      size: sizeOf(value),
+      mayHideData: false,
+      privateClass: undefined,
+      functions: NONE,
+    };
   }
   const composites = new Map<object, Composite>();
   let size = 0;
   let mayHideData = false;
   let privateClass: string | undefined;
+  const functions: object[] = [];
   const visit = (child: unknown): Captured => {
     size += sizeOf(child);
     if (!isReference(child)) return comparable(child);
@@ -68,9 +76,10 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
   for (const [object, composite] of composites) {
     fill(composite, object, visit);
     mayHideData ||= !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
+    if (typeof object === "function") functions.push(object);
     if (hasPrivateData(composite)) privateClass ??= composite.kind;
   }
-  return { root, size, mayHideData, privateClass };
+  return { root, size, mayHideData, privateClass, functions };
 }
 
 /** Besides private fields, that is a built-in object without fields, or an object whose fields are all closures. */

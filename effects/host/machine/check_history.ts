@@ -1,5 +1,5 @@
 // Checks a machine on one history. Replacing the class `Date` breaks some correct libraries, so the verdict comes from
-// runs with the real one. Runs with a replaced one can only add that a result depends on `new Date()`.
+// runs with the real one. Runs with a replaced one only decide whether a result depends on the clock.
 import { listInWords } from "../../runtime/words.ts";
 import type { Subject } from "./copy.ts";
 import { errorOf } from "./describe_fault.ts";
@@ -18,19 +18,23 @@ export interface Passed {
 }
 
 /** Throws at the first fault. */
-export function checkHistory(given: Given): Passed {
+export function checkHistory(given: Given, dates: DateReplacement = "nowhere"): Passed {
   const uncompared = new Set<string>();
   const { fault, frozen, trace } = withWrappedGlobals(
-    "nowhere",
+    dates,
     ({ frozen, within }) => ({ ...findFault({ ...given, within, uncompared }), frozen }),
   );
-  const ofDate = mayCallNewDate(given, trace, fault) ? faultOfNewDate(given) : null;
+  const triesDates = dates === "nowhere" && mayCallNewDate(given, trace, fault);
+  const ofDate = triesDates ? faultOfNewDate(given) : null;
+  // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node.
+  const isContradiction = triesDates && ofDate === null && fault !== null && "functions" in fault.cause;
+  if (isContradiction) return checkHistory(given, "everywhere");
   if (ofDate !== null && ofDate !== "unknown" && ofDate.position <= (fault?.position ?? Infinity)) {
     throw errorOf(given, ofDate);
   }
   if (fault !== null) throw errorOf(given, fault);
 
-  const warnings = withWrappedGlobals("nowhere", ({ within }) => warningsOf({ ...given, within, uncompared }, trace));
+  const warnings = withWrappedGlobals(dates, ({ within }) => warningsOf({ ...given, within, uncompared }, trace));
   if (frozen.length > 0) {
     warnings.push(
       `It could not vary ${listInWords(frozen)}. Run it without frozen globals, such as --frozen-intrinsics.`,
@@ -52,7 +56,7 @@ function mayCallNewDate(given: Given, trace: Trace, fault: Fault | null): boolea
   );
   if (run === "unknown" || run.clocks.apply.has(NEW_DATE) || run.clocks.codec.has(NEW_DATE)) return true;
   // The run may have ended before the call.
-  return fault?.cause.type === "stop" || (run.mismatch?.position ?? Infinity) < (fault?.position ?? Infinity);
+  return trace.stop !== null || (run.mismatch?.position ?? Infinity) < (fault?.position ?? Infinity);
 }
 
 /** Returns "unknown" if the machine fails for other reasons with each way of replacing `Date`. */

@@ -94,9 +94,10 @@ export class Copy {
     if (equalBytes(own, snapshot)) return null;
     const actual = this.#encodedAgain(own);
     if (!equalBytes(this.#encodedAgain(snapshot), snapshot)) {
-      if (seen.privateClass !== undefined) {
+      const owner = seen.privateClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
+      if (owner !== undefined) {
         this.#subject.uncompared.add(
-          `the private data of ${seen.privateClass}, because the stateCodec writes other bytes for an equal state`,
+          `the private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
         );
       }
       return null;
@@ -104,6 +105,13 @@ export class Copy {
     // Equal collections with different layouts may write their items in different orders.
     const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;
     return hasOtherLayout && isReordered(snapshot, actual) ? null : differenceOfSnapshots(snapshot, actual);
+  }
+
+  /** A function that both copies share holds no data of either. */
+  #hasClosures({ functions }: Capture): boolean {
+    if (functions.length === 0) return false;
+    const own = new Set(this.look().functions);
+    return functions.some((one) => !own.has(one));
   }
 
   /** What `decode` drops from this copy's `snapshot`, unless the codec only reorders it, or writes other bytes each time. */

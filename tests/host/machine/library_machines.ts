@@ -179,6 +179,18 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     () => ({ ...storing(({ key }) => key), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
     PASSES,
   ],
+  "a timer that mixes new Date() and Date.now()": [
+    () => storing(({ n }) => +new Date() <= Date.now() ? n : JSON.parse("")),
+    PASSES,
+  ],
+  "closures behind a snapshot that never repeats": [
+    () => {
+      let saves = 0;
+      const create = (n: number) => ({ id: 1, get: () => n });
+      return values(({ n }) => create(n), ({ get }) => [get(), saves++], ([n]) => create(n));
+    },
+    /^warns.*private data of closures/,
+  ],
   "a state that never changes": [() => inPlace({}, () => "OK"), /^warns.*No command changed the state/],
   "an async apply": [
     () => ({ initial: 0, apply: (): any => Promise.resolve([0, 0]) }),
