@@ -21,6 +21,7 @@ import { DiskAudit } from "./disk_audit.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 import type { Gate } from "./gate.ts";
 import { Machine } from "./machine.ts";
+import { boundSnapshots } from "./snapshot_bound.ts";
 
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
@@ -132,6 +133,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       const node = await this.#starting;
       if (process.isDead) return;
       this.raft = gatedNode(node, process.gate);
+      // The lasting phase has limits of its own, and faults that are not counted.
+      if (STRICT_CHANGES in plan && plan.lasting !== true) this.raft = this.#withSnapshotBound(this.raft, process);
       void node.stopped.then((reason) => process.isDead || this.#stopped(reason));
     } catch (error) {
       if (!process.isDead) this.#notStarted(error);
@@ -249,6 +252,25 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.heal();
     await this.#closeNode();
     await this.#over;
+  }
+
+  #withSnapshotBound(
+    node: RaftNode<Command, Reply, Query, Answer>,
+    process: { readonly isDead: boolean },
+  ): RaftNode<Command, Reply, Query, Answer> {
+    const { fail, observer: { counted: { faults } }, plan, watch } = this.#environment;
+    let requests = 0;
+    watch(boundSnapshots(node.events(), {
+      compaction: plan.compaction,
+      causes: () => requests + faults.flippedBits + faults.corruptStates + faults.corruptLogs + faults.divergedStates,
+      isDiskTight: () => this.diskFaults.has("fullDisks") || this.capacity < Infinity,
+      fail: (what) => process.isDead || fail("Snapshots are bounded", `node ${this.id} ${what}`),
+    }));
+    const compact = (): Promise<number> => {
+      requests++;
+      return node.compact();
+    };
+    return { ...node, compact };
   }
 
   async #closeNode(): Promise<void> {
