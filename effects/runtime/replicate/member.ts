@@ -196,6 +196,11 @@ export class Member {
 
   #close(): Promise<void> {
     void this.#node.notifyLeadership({ type: "Closing" });
-    return this.#closing ??= this.#node.closeAfter(this.#work);
+    if (this.#closing) return this.#closing;
+    // The shutdown aborts the job at once, and a listener may call `close` again, so `#closing` must be set first.
+    let settleWith!: (shutdown: Promise<void>) => void;
+    this.#closing = new Promise((resolve) => settleWith = resolve);
+    settleWith(this.#node.closeAfter(this.#work));
+    return this.#closing;
   }
 }

@@ -31,6 +31,20 @@ describe("runOnLeader", () => {
     assert(runs[1].fence > runs[0].fence, "the fence must increase");
   });
 
+  it("shuts down once if the job's abort listener also closes its member", async () => {
+    const { members: [member], run, runs } = await started(() => {}, simulatedWorld(1));
+    const node = member.node as unknown as { closeAfter(work: unknown): Promise<void> };
+    const closeAfter = node.closeAfter.bind(node);
+    let shutdowns = 0;
+    node.closeAfter = (work) => {
+      shutdowns++;
+      return closeAfter(work);
+    };
+    runs[0].signal.addEventListener("abort", () => member.close());
+    await run(member.close());
+    assertEquals(shutdowns, 1);
+  });
+
   for (const size of [1, 3]) {
     it(`restarts a job that throws in a cluster of ${size}`, async () => {
       let calls = 0;
