@@ -105,6 +105,8 @@ function withCompressedViewer(command: string): string {
 /** Two declarations of a class with private fields are incompatible, so both formats share the CommonJS ones. */
 function addDeclarations(): void {
   for (const path of listFiles(MODULES, ".d.ts")) {
+    // `deno pack` puts a member on the last line of its doc comment, but a directive there applies to the next line.
+    edit(path, (text) => text.replaceAll(/(@ts-ignore.*?\*\/) /g, "$1\n  "));
     if (!/\/effects\/cli[./]/.test(path)) cpSync(path, path.replace(MODULES, "dist/cjs"));
   }
   for (const entry of Object.values(manifest.exports)) {
