@@ -26,6 +26,7 @@ async function untar(bytes: Uint8Array, folder: string): Promise<void> {
     const target = `${folder}/${name}`;
     const content = at + 512;
     if (type === "5") await Deno.mkdir(target, { recursive: true });
+    else if (type === "2") await Deno.symlink(text(at + 157, 100), target);
     else await Deno.writeFile(target, bytes.subarray(content, content + size));
     at = content + 512 * Math.ceil(size / 512);
   }

@@ -61,6 +61,7 @@ for (
     "ae84c822/verdicts-saved",
     "0.12.0/verdicts-numbered",
     "0a73b7c5/verdicts-numbered",
+    "dc0ae562/verdicts-tests",
   ]
 ) {
   landingTest(

@@ -1,12 +1,14 @@
-/** The storages and the messages of `startHost` of 0a73b7c5 give the same nodes, with JSON, binary codecs or no machine. */
+/** The storages and the messages of released hosts give the same nodes, with JSON, binary codecs or no machine. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { openFile } from "../../docs/examples/host/file_storage.ts";
 import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
+import { openFileStorage } from "../../effects/host/file/mod.ts";
 import {
   type HostMachine,
   type HostStorage,
+  type HostWrite,
   memoryHostStorage,
   type RunningHost,
   startHost,
@@ -14,6 +16,8 @@ import {
 import { type Codec, seededRandom, SimulatedClock } from "../../mod.ts";
 import { right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
+import { HostCluster } from "../host/host_cluster.ts";
+import { captureWarnings } from "../host/sole_host.ts";
 import { withStored } from "./archive.ts";
 
 type List = readonly { readonly index: number; readonly command: unknown }[];
@@ -124,15 +128,23 @@ class Hosts implements AsyncDisposable {
   }
 }
 
-for (const kind of ["file", "sqlite"]) {
-  for (const machine of Object.keys(MACHINES)) {
+const EXAMPLES = { archive: "0a73b7c5/started-storages", machines: Object.keys(MACHINES) };
+const FILES = { archive: "dc0ae562/started-files", open: openFileStorage, extension: "jsonl" };
+const STORAGES = {
+  file: { ...EXAMPLES, open: openFile, extension: "jsonl" },
+  sqlite: { ...EXAMPLES, open: openSqlite, extension: "db" },
+  locked: { ...FILES, machines: Object.keys(MACHINES) },
+  mixed: { ...FILES, machines: ["json"] },
+};
+
+for (const [kind, { archive, extension, machines, open }] of Object.entries(STORAGES)) {
+  for (const machine of machines) {
     const name = `${kind}-${machine}`;
     landingTest(
-      `the cluster ${name} of startHost of 0a73b7c5 recovers, ends its change, and restarts`,
+      `the cluster ${name} in ${archive} recovers, ends its change, and restarts`,
       () =>
-        withStored<Record<string, StoredCluster>>("0a73b7c5/started-storages.tar.br", async (folder, clusters) => {
+        withStored<Record<string, StoredCluster>>(`${archive}.tar.br`, async (folder, clusters) => {
           const { members: { learners, voters }, nodes, state } = clusters[name];
-          const [open, extension] = kind === "file" ? [openFile, "jsonl"] : [openSqlite, "db"];
           await using hosts = new Hosts(
             machine,
             (id) => open(`${folder}/${name}/node-${id}.${extension}`, { isNew: false }),
@@ -176,6 +188,73 @@ landingTest(
             await hosts.advance(0);
           }
           assertEquals(factsOf(host), facts, machine);
+        }
+      },
+    ),
+);
+
+interface StoredFiles {
+  /** The range of `writes` that each file holds, or null if it is damaged. */
+  readonly files: Record<string, readonly [from: number, to: number] | null>;
+  readonly writes: readonly HostWrite[];
+}
+
+landingTest(
+  "the files of openFileStorage of dc0ae562 keep their writes, and damaged ones stay unchanged",
+  () =>
+    withStored<StoredFiles>("dc0ae562/lines-checked.tar.br", async (folder, { files, writes }) => {
+      using _ = captureWarnings();
+      for (const [name, range] of Object.entries(files)) {
+        const path = `${folder}/${name}`;
+        const bytes = Deno.readFileSync(path);
+        const storage = await openFileStorage(path, { isNew: false });
+        if (range === null) {
+          await assertRejects(async () => await storage.read(), Error, "is damaged");
+          assertEquals(Deno.readFileSync(path), bytes, name);
+        } else {
+          // That release dropped a whole write without its line break, which was a fault.
+          const expected = writes.slice(range[0], range[1] + Number(name === "torn-line-break"));
+          assertEquals(await storage.read(), expected, name);
+          await storage.write(writes[0]);
+          assertEquals(await storage.read(), [...expected, writes[0]], name);
+        }
+        storage.close();
+      }
+    }),
+);
+
+/** The indexes in a response count from the leader's last entry before the request. */
+interface Exchange {
+  readonly request: object;
+  readonly responses: readonly { readonly answer?: number; readonly index?: number }[];
+  readonly outcomes: readonly unknown[];
+}
+
+landingTest(
+  "a leader answers the forwarded requests of dc0ae562 as that release did, also when they repeat",
+  () =>
+    withStored<Record<string, { proposed: Exchange; read: Exchange }>>(
+      "dc0ae562/batches-forwarded.tar.br",
+      async (_, stored) => {
+        for (const [codec, { proposed, read }] of Object.entries(stored)) {
+          const machine: HostMachine<string, string, number> = {
+            initial: "[]",
+            apply: (json, command) => [JSON.stringify([...JSON.parse(json), command]), 0],
+            commandCodec: codec === "bytes" ? binary() : undefined,
+          };
+          await using cluster = await HostCluster.ledBy1([1, 2], { forward: true, machine });
+          const leader = cluster.host(1);
+          for (const [field, { request, responses }] of [["answer", proposed], ["index", read]] as const) {
+            const { log: { lastIndex }, term } = leader.node;
+            for (const response of responses) {
+              cluster.sent.length = 0;
+              assert(leader.receive({ ...request, term }), JSON.stringify(request));
+              await cluster.clock.advance(50);
+              const answers: unknown = cluster.sent.filter(({ type }) => type.endsWith("BatchResponse"));
+              assertEquals(answers, [{ ...response, term, [field]: lastIndex + response[field]! }]);
+            }
+          }
+          assertEquals([JSON.parse(leader.state)], read.outcomes);
         }
       },
     ),
