@@ -1,9 +1,9 @@
 // `openFileStorage` on real files, also together with the copies of the example's former storage.
-import { assertEquals, assertGreater, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { appendFileSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import { openFileStorage } from "../../../effects/host/file/mod.ts";
-import type { HostStorage, HostWrite } from "../../../effects/host/mod.ts";
+import { type HostStorage, type HostWrite, startHost } from "../../../effects/host/mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { releaseTest } from "../../support/tiers.ts";
@@ -114,4 +114,13 @@ test("a symbolic link shares its target's lock, and a snapshot replaces the targ
   await storage.write(snapshot(1, "state"));
   storage.close();
   assertEquals([await reopen(`${volume}/node.jsonl`), readdirSync(release)], [[snapshot(1, "state")], ["link"]]);
+});
+
+test("the warning about dropped zeros reaches the host's onWarning, also through a wrapper", async () => {
+  const path = await newFile();
+  appendFileSync(path, new Uint8Array(511));
+  const warnings: string[] = [];
+  const storage = { ...await openFileStorage(path, { isNew: false }) };
+  await using _ = await startHost({ id: 1, voters: [1], storage, send() {}, onWarning: (text) => warnings.push(text) });
+  assertMatch(warnings.join(), /Dropped the last 511 bytes/);
 });

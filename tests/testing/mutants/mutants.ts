@@ -9,6 +9,7 @@ import { EXCUSES } from "./list/excuses.ts";
 import { FAILOVER } from "./list/failover.ts";
 import { FORMING } from "./list/forming.ts";
 import { HOST } from "./list/host.ts";
+import { HOST_FILE } from "./list/host_file.ts";
 import { HOST_FORWARDING } from "./list/host_forwarding.ts";
 import { HOST_PARTS } from "./list/host_parts.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORMING,
   ...VERSIONS,
   ...HOST,
+  ...HOST_FILE,
   ...HOST_FORWARDING,
   ...MACHINES,
   ...HOST_PARTS,
