@@ -20,7 +20,7 @@ Deno.test("startHost: requests share their signal's listener, and those made tog
     waiting.push(...Array.from({ length: 50 }, () => host.waitForLeader({ signal })));
     await clock.advance(0);
   }
-  assertEquals([timers, getEventListeners(signal, "abort").length], [2 * 20, 1]);
+  assertEquals([timers, getEventListeners(signal, "abort").length], [1 + 2 * 20, 1]);
   controller.abort();
   assertEquals((await Promise.all(waiting)).map(failureOf), Array(1_000).fill(["Aborted", false]));
   assertEquals(getEventListeners(signal, "abort"), []);
@@ -33,6 +33,7 @@ Deno.test("startHost: a request that shares a timer waits for its whole timeout,
   using _date = stub(Date, "now", () => clock.now() + blockedMs);
   const { host } = await alone({ clock: undefined });
   const endOf = (timeoutMs: number) => host.waitForLeader({ timeoutMs }).then(() => clock.now());
+  host.waitForLeader(); // only concurrent requests share timers
   const first = endOf(100);
   blockedMs = 90; // the caller works between its requests, or advances fake timers
   assertEquals(await clock.waitFor(Promise.all([first, endOf(100), endOf(300)])), [100, 190, 390]);
@@ -71,6 +72,7 @@ Deno.test("startHost: a request waits for its whole timeout if timers are mocked
     for (const timer of [...timers]) if (timer.at <= now && timers.delete(timer)) timer.callback();
   };
   const { host } = await alone({ clock: undefined });
+  host.waitForLeader(); // only concurrent requests share timers
   const first = host.waitForLeader({ timeoutMs: 50 });
   advance(1);
   const second = host.waitForLeader({ timeoutMs: 50 });

@@ -33,8 +33,20 @@ export class Deadline<Request> {
       follower.signal.addEventListener("abort", () => this.#endAll("Aborted"));
       this.#releaseSignal = follow(follower, [limits.signal]);
     }
-    // A user's clock need not tell the time, so it gets a timer for each request.
-    if (clock === systemClock) this.#openBriefly();
+  }
+
+  /**
+   * Lets the caller's next requests join, on the system's clock. A test may advance mocked timers between two calls without
+   * changing the date, which only a timer can notice.
+   */
+  openBriefly(): void {
+    const close = (): void => {
+      this.#isOpen = false;
+      cancel();
+    };
+    const cancel = systemClock.after(1, close);
+    this.#isOpen = true;
+    queueMicrotask(close);
   }
 
   /** A request is entitled to its whole timeout, and a caller may work between two calls. So it joins only within 1 ms. */
@@ -54,17 +66,6 @@ export class Deadline<Request> {
     this.#isOpen = false;
     this.#cancelTimer?.();
     this.#releaseSignal?.();
-  }
-
-  /** A test may advance mocked timers between two calls without changing the date. Only a timer can notice that. */
-  #openBriefly(): void {
-    const close = (): void => {
-      this.#isOpen = false;
-      cancel();
-    };
-    const cancel = systemClock.after(1, close);
-    this.#isOpen = true;
-    queueMicrotask(close);
   }
 
   #endAll(why: "Timeout" | "Aborted"): void {

@@ -8,6 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Ticket } from "../../../core/message.ts";
+import { systemClock } from "../../runtime/clock/clock.ts";
 import { hasMethod } from "../../runtime/options/guards.ts";
 import { reasonOf } from "../../runtime/reason.ts";
 import { definedOptions, refuse } from "../validate.ts";
@@ -102,9 +103,9 @@ export class Requests {
   submitter<A>(procedure: (batch: Batch) => Procedure<unknown>): Submit<A> {
     let batch: Batch | undefined;
     return (options, encode) => {
-      const admitted = this.#admit(options, encode);
-      if (E.isLeft(admitted)) return Promise.resolve(this.#complete(admitted, "open"));
-      if (batch === undefined || !this.#hasRoom(batch, admitted.right)) {
+      const data = this.#validate(options, encode);
+      if (E.isLeft(data)) return Promise.resolve(this.#complete(data, "open"));
+      if (batch === undefined || !this.#hasRoom(batch, data.right)) {
         batch = {
           ticket: this.newTicket(),
           requests: new Set(),
@@ -116,7 +117,7 @@ export class Requests {
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
-      return this.#wait(batch, admitted.right, this.#deadlineFor(options));
+      return this.#wait(batch, data.right, this.#deadlineFor(options));
     };
   }
 
@@ -166,7 +167,7 @@ export class Requests {
     batch.wait = wait;
   }
 
-  #admit(options?: HostRequestOptions, encode?: () => Bytes): Outcome<Bytes> {
+  #validate(options?: HostRequestOptions, encode?: () => Bytes): Outcome<Bytes> {
     if (this.#isStopped) return failure("Stopped");
     try {
       if (options !== undefined) checkOptions(options);
@@ -184,12 +185,15 @@ export class Requests {
     const limits: Limits = { signal: options?.signal, timeoutMs: options?.timeoutMs ?? this.#defaultTimeoutMs };
     if (this.#lastDeadline?.accepts(limits)) return this.#lastDeadline;
     const earlierFailure = this.#host.sendFailure();
-    return this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
+    this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
       const sendFailure = this.#host.sendFailure();
       const hasCause = type === "Timeout" && sendFailure !== earlierFailure;
       request.finish(E.left(hasCause ? { type, ...sendFailure } : { type }));
       this.#host.requestTurn(); // another batch may have waited for this one
     });
+    // A user's clock need not tell the time. And sharing costs a second timer, which does not pay for a single caller.
+    if (this.#settings.clock === systemClock && this.#count > 0) this.#lastDeadline.openBriefly();
+    return this.#lastDeadline;
   }
 
   #wait<A>(batch: Batch, data: Bytes, deadline: Deadline<Request>): ReturnType<Submit<A>> {
