@@ -39,7 +39,10 @@ const NOT_INHERITED: readonly string[] = ["maxMessageBytes", "onStateChange", "o
 const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>> = {
   id: ["a positive integer", isPositiveInteger],
   voters: ["a non-empty array of distinct positive integers", (ids) => areDistinctIds(ids) && ids.length > 0],
-  storage: ["an object with read and write", (storage) => hasMethod("read")(storage) && hasMethod("write")(storage)],
+  storage: [
+    "an object with read and write, such as memoryHostStorage() or the result of openFileStorage",
+    (storage) => hasMethod("read")(storage) && hasMethod("write")(storage),
+  ],
   send: ["a function", isFunction],
   machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
   forward: ["true or false", (forward) => typeof forward === "boolean"],

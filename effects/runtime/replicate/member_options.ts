@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { StartFailure } from "../node/contract/failures.ts";
-import type { NodeSettings } from "../node/contract/settings.ts";
+import { INVALID_STORAGE, type NodeSettings } from "../node/contract/settings.ts";
 import { isInstance } from "../realm.ts";
 import { mayWait } from "../start_node.ts";
 import { fileStorage } from "../storage/file_storage.ts";
@@ -122,6 +122,7 @@ export function checkPlacement(options: MemberOptions | DiscoveringMemberOptions
   if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
     throw invalidSetting(describeMissingAddress(options, cluster));
   }
+  if (options.storage && typeof options.storage.open !== "function") throw invalidSetting(INVALID_STORAGE);
   if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
   return { address, bound, cluster };
 }

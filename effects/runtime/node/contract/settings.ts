@@ -325,6 +325,9 @@ const MACHINE_METHODS = [
   "codec.reply.decode",
 ];
 
+export const INVALID_STORAGE: string =
+  '`storage` must be a storage, such as fileStorage("data/1"). A storage of startHost does not fit.';
+
 /** Describes the first required setting that is missing, or returns null. */
 export function missingSetting(settings: unknown): string | null {
   const at = (path: string): unknown => path.split(".").reduce((value, key) => Object(value)[key], settings);
@@ -332,7 +335,7 @@ export function missingSetting(settings: unknown): string | null {
   if (typeof settings !== "object" || settings === null) {
     return "startNode requires an object with `id`, `cluster`, `storage`, `transport` and `stateMachine`.";
   }
-  if (lacks("storage.open")) return '`storage` must be a storage, such as fileStorage("data/1").';
+  if (lacks("storage.open")) return INVALID_STORAGE;
   if (lacks("transport.open")) {
     return '`transport` must be a transport, such as tcpTransport({ listen: "127.0.0.1:7001" }).';
   }
