@@ -26,7 +26,7 @@ import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
  * @throws If an option is invalid or unknown, or if a snapshot cannot hold the initial state.
  * @category State machines
  */
-export function stateMachineOf<State, Command, Reply, Query = unknown, Answer = State>(
+export function stateMachineOf<State, Command, Reply, Query = null | undefined, Answer = State>(
   machine: HostMachine<State, Command, Reply>,
   options: {
     /** Answers `read(query)`, and must not change the state. Default: every read copies the whole state. */

@@ -6,7 +6,7 @@ import { logCodec } from "../shell/machine_codecs.ts";
 import { InvalidResult } from "../shell/replica.ts";
 import { capture, NULL_PROTOTYPE } from "./capture.ts";
 import type { Subject } from "./copy.ts";
-import { show } from "./difference.ts";
+import { findDifference, show } from "./difference.ts";
 import type { Cause, Fault } from "./find_fault.ts";
 import type { RecordedSnapshot } from "./history.ts";
 
@@ -37,21 +37,39 @@ export function errorOf(subject: Checked, fault: Fault): Error {
     `The machine fails ${describePlace(subject, fault)}`,
     `  ${describeMismatch(fault)}`,
     `Likely cause: ${describeCause(fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
+    ...describeChangedCommand(subject, fault),
     ...mayLackField ? [`The snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`] : [],
   ];
   return new Error(lines.join("\n"), what.type === "differs" ? {} : { cause: what.error });
 }
 
-function describePlace({ history, machine }: Checked, { matched, position, what }: Fault): string {
-  const { commands, nameOf, start } = history;
+/** A field that the codec drops makes a correct `apply` fail in ways that point elsewhere. */
+function describeChangedCommand(subject: Checked, { position }: Fault): readonly string[] {
+  const { originals = [] } = subject.history;
+  if (position === 0 || originals.length === 0) return [];
+  const decoded = commandAt(subject, position);
+  const change = E.isLeft(decoded)
+    ? null
+    : findDifference(capture(originals[position - 1]).root, capture(decoded.right).root);
+  return change === null ? [] : [
+    `The commandCodec also changes command${change.path} from ${change.expected} to ${change.actual}, which may be the cause.`,
+  ];
+}
+
+function commandAt({ history, machine }: Checked, position: number): E.Either<string, unknown> {
+  const codec = logCodec("commandCodec", machine.commandCodec);
+  return E.flatten(E.tryCatch(() => codec.decode(history.commands[position - 1].data), String));
+}
+
+function describePlace(subject: Checked, { matched, position, what }: Fault): string {
+  const { nameOf, start } = subject.history;
   if (position === 0) {
     return start === null ? "in its initial state:" : `at the log's snapshot of entry ${start.index}:`;
   }
   const isExact = position - matched <= 1 || what.type === "throws";
   if (!isExact) return `at a command from ${nameOf(matched + 1)} to ${nameOf(position)}:`;
-  const codec = logCodec("commandCodec", machine.commandCodec);
-  const command = E.flatten(E.tryCatch(() => codec.decode(commands[position - 1].data), String));
-  const shown = command?._tag === "Right" ? `, ${show(capture(command.right).root)}` : "";
+  const command = commandAt(subject, position);
+  const shown = E.isRight(command) ? `, ${show(capture(command.right).root)}` : "";
   return `at ${nameOf(position)}${shown}:`;
 }
 

@@ -175,6 +175,10 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     () => ({ ...storing(({ n }) => n ?? 0), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
     /^warns.*commandCodec changes a result.*state\.k\d is 0 with it/,
   ],
+  "a commandCodec that drops a needed field": [
+    () => ({ ...storing(({ n }) => n + 1), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
+    /^fails.*commandCodec also changes command\.n from \d+ to missing/,
+  ],
   "a commandCodec that drops an unused field": [
     () => ({ ...storing(({ key }) => key), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
     PASSES,
