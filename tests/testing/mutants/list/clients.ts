@@ -86,7 +86,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "",
     description: "A forwarded request that the network duplicates is executed twice.",
     detector: NETWORK,
-    caughtAt: 1,
+    caughtAt: 2,
     expected: ["Exactly Once"],
   },
   {

@@ -83,7 +83,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "family < 3; family++",
     description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
-    caughtAt: 5,
+    caughtAt: 3,
     expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {

@@ -204,7 +204,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Installing a snapshot does not replace the configuration, so the node computes quorums from the " +
       "old configuration.",
     detector: MEMBERS,
-    caughtAt: 8,
+    caughtAt: 5,
     expected: ["The cluster recovers", "An election has", "A commit has", "One configuration"],
   },
   {
