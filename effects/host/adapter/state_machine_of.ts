@@ -1,10 +1,11 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
+import { MachineMisuse } from "../../runtime/node/contract/machine_misuse.ts";
 import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";
 import type { HostMachine } from "../shell/api.ts";
 import { logCodec } from "../shell/machine_codecs.ts";
-import { orThrow, replicaOf } from "../shell/replica.ts";
+import { InvalidResult, orThrow, replicaOf } from "../shell/replica.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { copyData } from "./copy_data.ts";
 import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
@@ -61,16 +62,22 @@ export function stateMachineOf<State, Command, Reply, Query = null | undefined, 
     apply({ commands, index, time = 0 }) {
       if (commands.length === 0) return [];
       if (commands.length > 1) {
-        throw new Error(`A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`);
+        throw new MachineMisuse(
+          `A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`,
+        );
       }
       if (index <= applied) {
-        throw new Error(
-          `This state machine has already applied entry ${applied}. Skip no entry: call stateMachineOf for each start of each node.`,
+        throw new MachineMisuse(
+          `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`,
         );
       }
       applied = index;
       const command = withTime === undefined ? commands[0] : withTime(commands[0], time);
-      return [copyData(replica.applyDecoded(command, index) as Reply)];
+      try {
+        return [copyData(replica.applyDecoded(command, index) as Reply)];
+      } catch (error) {
+        throw error instanceof InvalidResult ? new MachineMisuse(error.message) : error;
+      }
     },
     query(asked) {
       if (query !== undefined) return copyData(query(replica.state, asked));

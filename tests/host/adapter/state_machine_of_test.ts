@@ -1,5 +1,5 @@
 // `stateMachineOf` with the features of `startNode`.
-import { assert, assertEquals, assertMatch, assertStrictEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { Buffer } from "node:buffer";
@@ -154,9 +154,17 @@ Deno.test("a second start on one result of stateMachineOf applies no command twi
   const [stateMachine, disk] = [stateMachineOf(LIST), raft.memoryDisk()];
   await onNode(stateMachine, async (node) => void await node.propose(1), disk);
   await onNode(stateMachine, async (node) => {
-    assertMatch(JSON.stringify(await node.stopped), /call stateMachineOf for each start/);
+    assertMatch(JSON.stringify(await node.stopped), /Call stateMachineOf for each start(?!.*skipEntries)/);
   }, disk);
   assertEquals(stateMachine.query(null), [1]);
+});
+
+Deno.test("startNode names the remedy for an unwrapped machine, and skips no entry for an async one", async () => {
+  await assertRejects(() => onNode(Object(LIST), async () => {}), Error, "Pass `stateMachineOf(machine)`");
+  await onNode(stateMachineOf({ ...LIST, apply: () => Object(Promise.resolve()) }), async (node) => {
+    await node.propose(1);
+    assertMatch(JSON.stringify(await node.stopped), /must not be async(?!.*skipEntries)/);
+  });
 });
 
 Deno.test("stateMachineOf refuses what it cannot run", () => {

@@ -344,6 +344,9 @@ export function missingSetting(settings: unknown): string | null {
   }
   const method = MACHINE_METHODS.map((path) => `stateMachine.${path}`).find(lacks);
   if (method === undefined) return null;
+  if (at("stateMachine.initial") !== undefined && lacks("stateMachine.snapshot")) {
+    return "`stateMachine` must be a StateMachine, got a machine of startHost. Pass `stateMachineOf(machine)`.";
+  }
   const hint = method.includes("codec") ? " Use `codec: { command: jsonCodec(…), reply: jsonCodec(…) }`." : "";
   return `\`${method}\` must be a function, got ${typeof at(method)}.${hint}`;
 }

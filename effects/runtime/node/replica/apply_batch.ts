@@ -12,6 +12,7 @@ import type { CachedReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { SystemRecord } from "../../session/system_record.ts";
 import { StorageFailure } from "../../storage/storage.ts";
+import { MachineMisuse } from "../contract/machine_misuse.ts";
 import { type Batch, type Codec, StateCorruption } from "../contract/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 
@@ -128,6 +129,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
     const why = reasonOf(error).replace(/\.$/, "");
+    if (error instanceof MachineMisuse) return new Error(`Cannot apply the committed entry ${nameOf(last)}: ${why}.`);
     if (isFaultOfStore(error)) {
       return new Error(
         `Cannot apply the committed entries from ${first.index} on: ${why}. ` +
