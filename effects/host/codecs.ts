@@ -33,15 +33,10 @@ const CODECS: MessageCodecs = messageCodecs(TEXT_DIALECT);
  * ```
  */
 export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
-  return peerMessageIn(CODECS, id);
-}
-
-/** `peerMessageFor`, in a variant of the dialect. */
-export function peerMessageIn(codecs: MessageCodecs, id: NodeId): t.Type<PeerMessage, unknown> {
   return withFieldPaths(mapCodec<Message, PeerMessage>(
     `a peer message for node ${id}`,
-    codecs.message,
-    (value): value is PeerMessage => codecs.message.is(value) && E.isRight(checkMessage(value, id)),
+    CODECS.message,
+    (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkMessage(value, id)),
     (message) => checkMessage(message, id),
     (message) => message,
   ));

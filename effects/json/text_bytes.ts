@@ -21,30 +21,25 @@ const PRINTABLE_ASCII = /^[ -~]*$/;
 const base64Object = struct<{ readonly base64: Bytes }>("data", { base64: required(base64) });
 
 /** A string or a base64 object. Also accepts what `JSON.stringify` writes for a byte array. */
-export const bytes: JsonCodec<Bytes> = bytesWith((text) => ENCODER.encode(text));
-
-/** The same codec, with another way to allocate the UTF-8 of a string. */
-export function bytesWith(encodeText: (text: string) => Bytes): JsonCodec<Bytes> {
-  return new t.Type<Bytes, unknown>(
-    "bytes",
-    (value): value is Bytes => isInstance(value, Uint8Array),
-    (value, context) => {
-      if (typeof value === "string") {
-        // TextEncoder would silently replace a lone surrogate.
-        return value.isWellFormed()
-          ? t.success(encodeText(value))
-          : t.failure(value, context, "the string contains a lone surrogate");
-      }
-      if (isObject(value) && "base64" in value) {
-        return E.map(({ base64 }: { readonly base64: Bytes }) => base64)(base64Object.validate(value, context));
-      }
-      const numbers = stringifiedBytes(value);
-      if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
-      return t.failure(value, context, `expected a string or {"base64":"…"}, got ${previewJson(value)}`);
-    },
-    (value) => printableText(value) ?? base64Object.encode({ base64: value }),
-  );
-}
+export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
+  "bytes",
+  (value): value is Bytes => isInstance(value, Uint8Array),
+  (value, context) => {
+    if (typeof value === "string") {
+      // TextEncoder would silently replace a lone surrogate.
+      return value.isWellFormed()
+        ? t.success(ENCODER.encode(value))
+        : t.failure(value, context, "the string contains a lone surrogate");
+    }
+    if (isObject(value) && "base64" in value) {
+      return E.map(({ base64 }: { readonly base64: Bytes }) => base64)(base64Object.validate(value, context));
+    }
+    const numbers = stringifiedBytes(value);
+    if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
+    return t.failure(value, context, `expected a string or {"base64":"…"}, got ${previewJson(value)}`);
+  },
+  (value) => printableText(value) ?? base64Object.encode({ base64: value }),
+);
 
 /** The bytes of a stringified `Uint8Array` (`{"0":97}`) or Node.js `Buffer` (`{"type":"Buffer","data":[97]}`). */
 function stringifiedBytes(value: unknown): readonly unknown[] | undefined {

@@ -9,14 +9,10 @@ import { maxBytesOf, utf8Length } from "../../../core/host/parts/sizes.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
-import { messageCodecs } from "../../json/message.ts";
 import { isObject } from "../../json/struct.ts";
-import { bytesWith } from "../../json/text_bytes.ts";
-import { TEXT_DIALECT } from "../../json/text_dialect.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
-import { peerMessageIn } from "../codecs.ts";
+import { peerMessageFor } from "../codecs.ts";
 import { Parts } from "./parts.ts";
-import { pooledEncoder } from "./pooled_text.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage } from "./shell_messages.ts";
 
@@ -52,8 +48,7 @@ export class Network {
     this.#warn = warn;
     this.#settings = settings;
     this.parts = new Parts(settings, (to, json) => this.#transmit(to, json));
-    const codecs = messageCodecs({ ...TEXT_DIALECT, payload: bytesWith(pooledEncoder()) });
-    this.#codec = peerMessageIn(codecs, settings.id);
+    this.#codec = peerMessageFor(settings.id);
   }
 
   /** Never throws. The network may lose any message (rule 3), so an error is only remembered. */
