@@ -1,8 +1,7 @@
 /**
  * Raft as a fold: the protocol is one pure function, `(state, message) => [state, outbox]`, inside an effects shell.
  *
- * - **Import it.** {@linkcode step} is the reducer, and
- *   [`startHost`](https://jsr.io/@raftfold/raftfold/doc/host/~/startHost) runs it on your storage and network.
+ * - **Import it.** {@linkcode step} is the reducer, and {@linkcode startHost} runs it on your storage and network.
  * - **Test it with `deno test`.** [`createCluster`](https://jsr.io/@raftfold/raftfold/doc/testing/~/createCluster)
  *   returns a pure cluster, and [`fuzzRaft`](https://jsr.io/@raftfold/raftfold/doc/sim/~/fuzzRaft) injects seeded faults.
  * - **Replay a message log.** [`recordLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/recordLog) records a run,
@@ -15,7 +14,7 @@
  * ## Use the reducer
  *
  * {@linkcode step} is the reducer, and {@linkcode bootstrap} returns its first state. Effects are data, which a shell
- * carries out. `startHost` of `/host` is that shell, on your storage and your network.
+ * carries out. {@linkcode startHost} is that shell, on your storage and your network.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -37,7 +36,7 @@
  * `receive`.
  *
  * ```ts
- * import { memoryHostStorage, startHost } from "@raftfold/raftfold/host";
+ * import { memoryHostStorage, startHost } from "@raftfold/raftfold";
  *
  * const machine = { initial: 0, apply: (sum: number, add: number) => [sum + add, sum + add] as const };
  * const host = await startHost({ id: 1, voters: [1], storage: memoryHostStorage(), send() {}, machine });
@@ -64,67 +63,19 @@
  * deno run -R jsr:@raftfold/raftfold/cli replay messages.jsonl
  * ```
  *
- * ## Run a job in one process
+ * ## What do you want to write yourself?
  *
- * {@linkcode startJob} has its own shell. Of the processes that run this program in one directory, one runs the job.
+ * | you write                                         | use                   |
+ * | ------------------------------------------------- | --------------------- |
+ * | the whole shell, to learn Raft or to control it   | {@linkcode step}      |
+ * | a state machine and its network, also in browsers | {@linkcode startHost} |
+ * | the same machine, but no network                  | {@linkcode startNode} |
+ * | only a reducer of a small JSON state              | {@linkcode replicate} |
+ * | only a job, which one process must run            | {@linkcode startJob}  |
+ * | nothing: you have a Redis or HTTP client          | RaftKV, in `/kv`      |
  *
- * ```ts ignore
- * import { setTimeout as delay } from "node:timers/promises";
- * import { startJob } from "@raftfold/raftfold";
- *
- * const job = startJob({ local: "reports", closeOnSignal: true }, async (signal) => {
- *   while (!signal.aborted) await delay(1_000, null, { signal }); // await your work here
- * });
- * await job.stopped;
- * ```
- *
- * {@linkcode runOnLeader} replaces a hung leader sooner, but its job must not block. Start it and the next examples
- * three times, with the ids 1 to 3.
- *
- * ```ts ignore
- * import { runOnLeader } from "@raftfold/raftfold";
- *
- * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
- * const job = await runOnLeader({ id: 1, cluster }, (signal, fence) => console.log("leading", fence));
- * await job.stopped;
- * ```
- *
- * ## Replicate your own reducer
- *
- * {@linkcode replicate} keeps a JSON state equal in every process, and stores it on disk.
- *
- * ```ts ignore
- * import { replicate } from "@raftfold/raftfold";
- *
- * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
- * const counter = await replicate({ id: 1, cluster }, (sum: number, add: number) => sum + add, 0);
- * console.log(await counter.dispatch(5));
- * ```
- *
- * ## Replicate any state machine
- *
- * {@linkcode startNode} has its own network, files, retries and backups. It runs a {@linkcode StateMachine}, which
- * {@linkcode stateMachineOf} makes from a machine of `startHost`.
- *
- * ```ts ignore
- * import { fileStorage, startNode, stateMachineOf, tcpTransport } from "@raftfold/raftfold";
- *
- * const stateMachine = stateMachineOf({ initial: 0, apply: (sum: number, add: number) => [sum + add, sum + add] });
- * const id = 1; // of this process
- * const cluster = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
- * const transport = tcpTransport({ listen: cluster[id] });
- * const node = await startNode({ id, cluster, transport, storage: fileStorage(`data/${id}`), stateMachine });
- * console.log(await node.propose(5)); // an fp-ts Either: the sum, or why there is no reply
- * ```
- *
- * | to                          | use                                                                  |
- * | --------------------------- | -------------------------------------------------------------------- |
- * | encode commands as JSON     | {@linkcode jsonCodec}                                                |
- * | find the other nodes        | {@linkcode discoverCluster}                                          |
- * | serve other programs        | {@linkcode clientHandler}, and `connect` from `/client`              |
- * | back up and restore         | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}               |
- * | log                         | {@linkcode textLogger}, {@linkcode jsonLogger}                       |
- * | test without disk or timers | {@linkcode memoryStorage}, {@linkcode memoryNetwork}, {@linkcode SimulatedClock} |
+ * [`/effects`](https://jsr.io/@raftfold/raftfold/doc/effects) has examples of `startNode`, `replicate` and `startJob`. In
+ * a browser, import `/core` or `/host` instead of the root.
  *
  * ## Limits
  *
@@ -144,4 +95,16 @@
  * @module
  */
 export * from "./core/root_exports.ts";
+export { startHost } from "./effects/host/shell/start_host.ts";
+export { type HostStorage, type HostWrite, memoryHostStorage } from "./effects/host/storage/storage.ts";
+export type {
+  ForwardOptions,
+  HostFailure,
+  HostLeader,
+  HostMachine,
+  HostOptions,
+  HostRequestOptions,
+  RunningHost,
+  StartHostOptions,
+} from "./effects/host/shell/api.ts";
 export * from "./effects/mod.ts";

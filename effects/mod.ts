@@ -1,14 +1,68 @@
 /**
  * The large shell around the reducer: running nodes with their clocks, storage and transports. The small one, on your
- * own storage and network, is `startHost` of `/host`.
+ * own storage and network, is `startHost` of `/host`. The root entry point exports both.
  *
- * {@linkcode startNode} runs your {@linkcode StateMachine}, usually on {@linkcode fileStorage} and
- * {@linkcode tcpTransport}. {@linkcode stateMachineOf} makes one from a machine of `startHost`. {@linkcode replicate}
- * needs only a reducer of JSON states. {@linkcode startJob} and {@linkcode runOnLeader} run a function in one of your
- * processes.
+ * ## Run a job in one process
  *
- * In tests, {@linkcode memoryStorage}, {@linkcode memoryNetwork} and {@linkcode SimulatedClock} replace the disk, the
- * network and the timers. The root entry point exports the same names, and has examples.
+ * Of the processes that call {@linkcode startJob} in one directory, one runs the job.
+ *
+ * ```ts ignore
+ * import { setTimeout as delay } from "node:timers/promises";
+ * import { startJob } from "@raftfold/raftfold";
+ *
+ * const job = startJob({ local: "reports", closeOnSignal: true }, async (signal) => {
+ *   while (!signal.aborted) await delay(1_000, null, { signal }); // await your work here
+ * });
+ * await job.stopped;
+ * ```
+ *
+ * {@linkcode runOnLeader} replaces a hung leader sooner, but its job must not block. Start it and the next examples
+ * three times, with the ids 1 to 3.
+ *
+ * ```ts ignore
+ * import { runOnLeader } from "@raftfold/raftfold";
+ *
+ * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
+ * const job = await runOnLeader({ id: 1, cluster }, (signal, fence) => console.log("leading", fence));
+ * await job.stopped;
+ * ```
+ *
+ * ## Replicate your own reducer
+ *
+ * {@linkcode replicate} keeps a JSON state equal in every process, and stores it on disk.
+ *
+ * ```ts ignore
+ * import { replicate } from "@raftfold/raftfold";
+ *
+ * const cluster = ["127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"];
+ * const counter = await replicate({ id: 1, cluster }, (sum: number, add: number) => sum + add, 0);
+ * console.log(await counter.dispatch(5));
+ * ```
+ *
+ * ## Replicate any state machine
+ *
+ * {@linkcode startNode} has its own network, files, retries and backups. It runs a {@linkcode StateMachine}, which
+ * {@linkcode stateMachineOf} makes from a machine of `startHost`.
+ *
+ * ```ts ignore
+ * import { fileStorage, startNode, stateMachineOf, tcpTransport } from "@raftfold/raftfold";
+ *
+ * const stateMachine = stateMachineOf({ initial: 0, apply: (sum: number, add: number) => [sum + add, sum + add] });
+ * const id = 1; // of this process
+ * const cluster = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
+ * const transport = tcpTransport({ listen: cluster[id] });
+ * const node = await startNode({ id, cluster, transport, storage: fileStorage(`data/${id}`), stateMachine });
+ * console.log(await node.propose(5)); // an fp-ts Either: the sum, or why there is no reply
+ * ```
+ *
+ * | to                          | use                                                                  |
+ * | --------------------------- | -------------------------------------------------------------------- |
+ * | encode commands as JSON     | {@linkcode jsonCodec}                                                |
+ * | find the other nodes        | {@linkcode discoverCluster}                                          |
+ * | serve other programs        | {@linkcode clientHandler}, and `connect` from `/client`              |
+ * | back up and restore         | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}               |
+ * | log                         | {@linkcode textLogger}, {@linkcode jsonLogger}                       |
+ * | test without disk or timers | {@linkcode memoryStorage}, {@linkcode memoryNetwork}, {@linkcode SimulatedClock} |
  *
  * @module
  */

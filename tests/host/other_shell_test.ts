@@ -1,7 +1,6 @@
 // The two shells have different storages, and the root exports both kinds.
 import { assertRejects } from "@std/assert";
-import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
-import { memoryStorage, replicate, startNode } from "../../mod.ts";
+import { memoryHostStorage, memoryStorage, replicate, startHost, startNode } from "../../mod.ts";
 
 Deno.test("a storage of the other shell is refused with the name of one that fits", async () => {
   const small = { id: 1, voters: [1], storage: memoryStorage() as never, send() {} };

@@ -50,6 +50,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * ```
  *
  * @throws If an option is invalid, or if the node cannot be recovered from the storage.
+ * @category Start here
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
   options: StartHostOptions<State, Command, Reply>,

@@ -50,6 +50,8 @@ export interface HostStorage {
 /**
  * A storage in memory, for tests. To restart a node, close its host and pass the same storage to `startHost` again. A
  * node whose process has ended has lost its votes, and must not return under its old id.
+ *
+ * @category Testing
  */
 export function memoryHostStorage(): HostStorage {
   let writes: HostWrite[] = [];
