@@ -144,11 +144,11 @@ function joinRecorded(
 
 function hasFindingOnTrial(set: FileSet, names: NodeNames, { onMerged, step }: JoinHooks): boolean {
   if (!set.files.some(hasNumbers)) return false;
-  const { groups } = checkEvents(prepareNumbered(set, names, false).log, {
-    step,
-    onEvent: regularly(() => onMerged(0)),
-  });
-  return groups.some(({ result }) => hasFinding(result));
+  const { log } = prepareNumbered(set, names, false);
+  const hooks = { step, onEvent: regularly(() => onMerged(0)) };
+  return log.sections.some((section) =>
+    checkEvents({ ...log, sections: [section] }, hooks).groups.some(({ result }) => hasFinding(result))
+  );
 }
 
 /** Returns a function to call for each event, which calls `action` for some of them. */

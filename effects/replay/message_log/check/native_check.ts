@@ -187,8 +187,10 @@ export class NativeCheck extends RuleCheck {
     const steps = this.fold.take(event);
     for (const step of steps) {
       this.sends.add(step);
-      if (!this.#stepped.has(event.node)) this.#unsent.addFirstState(step.before);
-      this.#stepped.add(event.node);
+      if (!this.#stepped.has(event.node)) {
+        this.#stepped.add(event.node);
+        this.#unsent.addFirstState(step.before);
+      }
       this.#reducerCheck.stepped(step);
       // A message of unknown origin may contradict a node whose host has made no mistake.
       if (this.#unsent.hasUnexplained && isFromPeer(step.message) && hasObjection(step)) this.#hostCheck?.stop();

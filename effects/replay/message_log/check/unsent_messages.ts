@@ -5,6 +5,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { SkippedRules } from "../../checks/safety/gaps.ts";
+import { lastUpTo } from "../../common/binary_search.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { LogFold } from "../fold/log_fold.ts";
 import { isEmpty } from "../parse/process_log.ts";
@@ -89,9 +90,9 @@ export class UnsentMessages {
 
   /** Only those whose senders have a log. */
   #deliveriesAt(lines: readonly number[]): readonly LogEvent[] {
-    return lines.flatMap((line) =>
-      this.#events.find((event) => event.line === line && this.#startsEmpty.has(peerMessageOf(event)?.from ?? 0)) ?? []
-    );
+    const events = this.#events;
+    return lines.map((line) => events.get(lastUpTo(events.length, (i) => events.get(i).line, line)))
+      .filter((event) => this.#startsEmpty.has(peerMessageOf(event)?.from ?? 0));
   }
 
   #trace(delivery: LogEvent): StrayMessage | null {

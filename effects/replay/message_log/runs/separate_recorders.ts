@@ -52,7 +52,10 @@ export class SeparateRecorders {
     const { hooks, parallel: { areSeparable, recorders, tests }, spans } = this;
     // If there are more tests than recorders, the tests of one file may share theirs.
     const isOneTest = areSeparable && tests.length === recorders.length && !logs[0].recorder?.isInLossyLog;
-    const parts = isOneTest ? logs : markRuns({ logs, excerpts: [] }, { logs: [], excerpts: [] }, spans, hooks).logs;
+    const isOneProcess = logs.length === 1 && logs[0].starts.size === 1 && firstRestartAfter(logs[0], 0) < 0;
+    const parts = isOneTest || isOneProcess
+      ? logs
+      : markRuns({ logs, excerpts: [] }, { logs: [], excerpts: [] }, spans, hooks).logs;
     let first = areSeparable ? taken : 0;
     return [...groupBy(parts, ({ run }) => run).values()].flatMap((own) => {
       const start = own[0].events.find(({ happened }) => happened.kind === "message")?.line ?? 0;
