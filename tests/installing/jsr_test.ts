@@ -65,7 +65,7 @@ describe("the package from JSR", LANDING, () => {
     await Deno.mkdir(project = `${directory}/project`);
     await run(["publish", "--token=none", "--no-provenance", "--no-check", "--allow-dirty"], fileURLToPath(ROOT));
     // A copy, because mapping any path inside the checkout makes Deno link the checkout instead of using the registry.
-    for (const name of ["std/assert", "support/guard.ts", "support/tiers.ts"]) {
+    for (const name of ["std/assert", "support/guard.ts", "support/later_tiers.ts", "support/tiers.ts"]) {
       cpSync(new URL(`tests/${name}`, ROOT), `${project}/${name}`, { recursive: true });
     }
     const imports = { "@std/assert": "./std/assert/mod.ts" };
