@@ -231,7 +231,7 @@ function detailsOf(cause: Cause): string {
     case "Refused":
       return `: ${cause.what}`;
     case "Crashed":
-      return cause.times === 1 ? "" : ", and was started again each time";
+      return cause.times === 1 ? "" : `, and ${cause.others === undefined ? "was" : "were"} started again each time`;
     default:
       return "";
   }
