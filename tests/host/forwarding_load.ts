@@ -29,7 +29,7 @@ export async function underOverload(
 ) {
   await using cluster = await distantCluster({ ...SMALL_BATCHES, ...options });
   const from = cluster.clock.now() + ms * factor / (factor - 1) + 1_000;
-  const until = from + 3_000;
+  const until = from + 6_000;
   let [succeeded, wasted] = [0, 0];
   while (cluster.clock.now() < until) {
     for (let i = 0; i < 2 * factor; i++) {
@@ -41,7 +41,7 @@ export async function underOverload(
     }
     await cluster.clock.advance(10);
   }
-  return { succeeded: succeeded / 600, wasted: wasted / 600 };
+  return { succeeded: succeeded / 1_200, wasted: wasted / 1_200 };
 }
 
 /** Proposes 100 commands of 1 kB a second, at random times, while 1 % of all messages are lost. Returns percentiles in ms. */

@@ -6,17 +6,24 @@ import { landingTest } from "../support/tiers.ts";
 import { isFullRun, times } from "../support/times.ts";
 import { distantCluster, latencyUnderLoss, signalAfter, SMALL_BATCHES, underOverload } from "./forwarding_load.ts";
 
-landingTest("forward: an overloaded follower completes its capacity, and wastes no commands", async () => {
-  for (const limit of ["timeout", "signal"] as const) {
-    for (const factor of [1.5, 3]) {
-      for (const ms of isFullRun ? [500, 550, 700, 1_000, 2_000, 5_000] : [500]) {
-        const { succeeded, wasted } = await underOverload(factor, ms, limit);
-        assertGreater(succeeded, 0.9, `${factor} times the capacity, with a ${limit} of ${ms} ms`);
-        assertLess(wasted, 0.05);
+landingTest(
+  "forward: an overloaded follower completes most of its capacity, and with timeouts wastes nothing",
+  async () => {
+    for (const limit of ["timeout", "signal"] as const) {
+      for (const factor of [1.5, 3]) {
+        for (const ms of isFullRun ? [500, 550, 700, 1_000, 2_000, 5_000] : [500]) {
+          const { succeeded, wasted } = await underOverload(factor, ms, limit);
+          assertGreater(
+            succeeded,
+            limit === "signal" ? 0.7 : 0.9,
+            `${factor} times the capacity, with a ${limit} of ${ms} ms`,
+          );
+          if (limit === "timeout") assertEquals(wasted, 0);
+        }
       }
     }
-  }
-});
+  },
+);
 
 Deno.test("forward: a burst that barely fits its timeout completes", async () => {
   await using cluster = await distantCluster(SMALL_BATCHES);
@@ -45,6 +52,20 @@ landingTest("forward: an overload with short signals sheds nothing from a later 
   }
   const burst = Array.from({ length: 300 }, () => cluster.host(2).propose("a", signalAfter(cluster, 3_000)));
   assertEquals((await cluster.until(Promise.all(burst))).filter(E.isLeft), []);
+});
+
+landingTest("forward: patient signals are not shed among short ones, nor for long after them", async () => {
+  const lifetimes = { among: (i: number) => i % 10 === 0 ? 9_000 : 500, after: (i: number) => i < 800 ? 500 : 9_000 };
+  for (const [name, lifetimeOf] of Object.entries(lifetimes)) {
+    await using cluster = await distantCluster(SMALL_BATCHES);
+    const patient = [];
+    for (let i = 0; i < 2_000; i++) {
+      const proposal = cluster.host(2).propose("a", signalAfter(cluster, lifetimeOf(i)));
+      if (lifetimeOf(i) > 500 && (name === "among" || i >= 1_600)) patient.push(proposal);
+      await cluster.clock.advance(2.5);
+    }
+    assertEquals((await cluster.until(Promise.all(patient))).filter(E.isLeft).length, 0, name);
+  }
 });
 
 landingTest("forward: a lost batch costs a few round trips", async () => {

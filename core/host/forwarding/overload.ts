@@ -9,6 +9,8 @@
 const LATE_SHARE = 0.8;
 /** One caller who cancels affects fewer rounds than this, because only a few batches are in flight. */
 const ABORTED_ROUNDS = 5;
+/** Later callers may be more patient, so the age of signals must be confirmed after this many election timeouts. */
+const SIGNAL_TIMEOUTS = 2;
 
 export interface Overload {
   /** For how long batches have followed each other to one leader without a pause. */
@@ -17,10 +19,12 @@ export interface Overload {
   readonly calmTicks: number;
   /** A command with fewer ticks left is late. Each round with waste adds one. */
   readonly margin: number;
-  /** The consecutive rounds in which signals have wasted most of their commands. */
+  /** The consecutive rounds in which signals have wasted all their commands. */
   readonly abortedRounds: number;
   /** The age at which signals abort, in ticks. A signal does not reveal its deadline. */
   readonly signalTicks: number;
+  /** The value of `busyTicks` when signals have last shown that age. */
+  readonly signalsSeenAt: number;
 }
 
 /** How the commands that were sent have ended during one round. */
@@ -39,7 +43,14 @@ export interface Queued {
   readonly hasSignal: boolean;
 }
 
-export const NO_OVERLOAD: Overload = { busyTicks: 0, calmTicks: 0, margin: 0, abortedRounds: 0, signalTicks: Infinity };
+export const NO_OVERLOAD: Overload = {
+  busyTicks: 0,
+  calmTicks: 0,
+  margin: 0,
+  abortedRounds: 0,
+  signalTicks: Infinity,
+  signalsSeenAt: 0,
+};
 export const NEW_ROUND: Round = { timedOut: 0, aborted: 0, abortedAge: 0, succeededWithSignal: 0 };
 
 export function isLate(overload: Overload, { age, hasSignal, timeout }: Queued, electionTick: number): boolean {
@@ -53,7 +64,8 @@ export function isLate(overload: Overload, { age, hasSignal, timeout }: Queued, 
 export function afterRound(before: Overload, round: Round): Overload {
   const { aborted, abortedAge, succeededWithSignal, timedOut } = round;
   if (aborted + succeededWithSignal + timedOut === 0) return before;
-  const abortedRounds = aborted > 2 * succeededWithSignal ? before.abortedRounds + 1 : 0;
+  // One success may belong to a patient caller, whose commands look like those of the others.
+  const abortedRounds = aborted > 0 && succeededWithSignal === 0 ? before.abortedRounds + 1 : 0;
   // Once their age is known, one round is enough to show that the margin is still too small.
   const doSignalsExpire = abortedRounds >= (before.signalTicks === Infinity ? ABORTED_ROUNDS : 1);
   return {
@@ -61,7 +73,7 @@ export function afterRound(before: Overload, round: Round): Overload {
     abortedRounds,
     calmTicks: timedOut + abortedRounds > 0 ? 0 : before.calmTicks,
     margin: timedOut > 0 || doSignalsExpire ? before.margin + 1 : before.margin,
-    signalTicks: doSignalsExpire ? abortedAge : before.signalTicks,
+    ...doSignalsExpire && { signalTicks: abortedAge, signalsSeenAt: before.busyTicks },
   };
 }
 
@@ -73,5 +85,11 @@ export function afterRefusal(overload: Overload): Overload {
 export function afterTick(before: Overload, isBusy: boolean, electionTick: number): Overload {
   if (!isBusy) return NO_OVERLOAD;
   const kept = before.calmTicks < electionTick ? before : NO_OVERLOAD;
-  return { ...kept, busyTicks: before.busyTicks + 1, calmTicks: kept.calmTicks + 1 };
+  const isStale = before.busyTicks - kept.signalsSeenAt >= SIGNAL_TIMEOUTS * electionTick;
+  return {
+    ...kept,
+    signalTicks: isStale ? Infinity : kept.signalTicks,
+    busyTicks: before.busyTicks + 1,
+    calmTicks: kept.calmTicks + 1,
+  };
 }
