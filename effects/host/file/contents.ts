@@ -62,7 +62,10 @@ function adviceFor(intactBytes: number, size: number): string {
       `${intactBytes}. That loses the writes in its last ${
         size - intactBytes
       } bytes, which may have been acknowledged.`;
-  return `Replace this node by one with a new id. ${forSoleVoter}`;
+  const exception = size === 0
+    ? "If this node has never run, just delete the empty file, and pass isNew."
+    : "If you have edited the file, try undoing that first.";
+  return `Replace this node by one with a new id. ${forSoleVoter} ${exception}`;
 }
 
 function describeZeros(path: string, lineNumber: number, droppedBytes: number): string {

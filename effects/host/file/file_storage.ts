@@ -144,7 +144,9 @@ class StorageFile {
     } catch (error) {
       // After a failed fsync, the next start could read the line from the page cache, although it is not on the disk.
       O.tryCatch(() => file.truncate(end));
-      throw error;
+      const remedy =
+        "Free some space. The file grows until the next snapshot, so a lower snapshotEvery keeps it smaller.";
+      throw withRemedy(error, "Full", remedy);
     }
     this.#end = end + line.length;
     await this.#checkPath();
@@ -170,6 +172,7 @@ class StorageFile {
 
   async #writeReplacement(temporary: string, content: Bytes): Promise<void> {
     const { copyAccess, path } = this.#location;
+    O.tryCatch(() => this.#disk.remove(temporary)); // a leftover may be a link, or belong to another user
     try {
       const file = this.#replacement = this.#disk.open(temporary, { create: true });
       file.truncate(0);

@@ -14,7 +14,7 @@ import { checksum } from "../../runtime/wire/checksum.ts";
 import type { HostWrite } from "../storage/storage.ts";
 
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
-const CARRIAGE_RETURN = 0x0d;
+const WHITESPACE = new TextEncoder().encode("\r \t");
 export const NEWLINE = 0x0a;
 export const LINE_BREAK: Bytes = Uint8Array.of(NEWLINE);
 
@@ -49,9 +49,9 @@ export function markLength(line: Bytes): number {
   return BYTE_ORDER_MARK.every((byte, i) => line[i] === byte) ? BYTE_ORDER_MARK.length : 0;
 }
 
-/** Removes a byte order mark and the carriage return of CRLF, which the checksum does not cover. */
+/** Removes a byte order mark and trailing whitespace, as of CRLF, which the checksum does not cover. */
 export function trimLine(line: Bytes): Bytes {
-  return line.subarray(markLength(line), line.findLastIndex((byte) => byte !== CARRIAGE_RETURN) + 1);
+  return line.subarray(markLength(line), line.findLastIndex((byte) => !WHITESPACE.includes(byte)) + 1);
 }
 
 export function decodeLine(line: Bytes): { readonly write: object } | { readonly problem: string } {

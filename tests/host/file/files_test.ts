@@ -111,6 +111,7 @@ test("a symbolic link shares its target's lock, and a snapshot replaces the targ
   symlinkSync(`${volume}/current`, `${release}/link`);
   const storage = await openFileStorage(`${release}/link`, { isNew: true });
   await assertRejects(() => reopen(`${volume}/node.jsonl`), Error, "is in use");
+  symlinkSync("node.jsonl", `${volume}/node.jsonl.new`); // a leftover must not be written through
   await storage.write(snapshot(1, "state"));
   storage.close();
   assertEquals([await reopen(`${volume}/node.jsonl`), readdirSync(release)], [[snapshot(1, "state")], ["link"]]);

@@ -47,6 +47,7 @@ const EDITS: Actions = {
   "trim": ({ file }) => edit(file, (text) => text.trimEnd()),
   "CRLF": ({ file }) => edit(file, (text) => text.replaceAll("\n", "\r\n")),
   "byte order mark": ({ file }) => edit(file, (text) => text.replace(/^\ufeff?/, "\ufeff")),
+  "trailing spaces": ({ file }) => edit(file, (text) => text.replaceAll("\n", " \n")),
   "blank line": ({ file }) => fs.appendFileSync(file, "\n"),
 };
 
