@@ -112,19 +112,26 @@ export class Membership<Reply> {
     const caughtUp = await this.catchUp(changes, left);
     if (E.isLeft(caughtUp)) return caughtUp;
     const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
-    const keepsQuorum = this.#quorumCheck(changes);
-    let isHeldBack = false;
-    const isSafe = (): boolean => {
-      const isKept = keepsQuorum();
-      const awaited = isKept ? [] : this.awaitedVoters(changes);
-      for (const id of awaited) this.#parts.probes.refresh(id);
-      isHeldBack = awaited.length > 0 || (isHeldBack && !isKept);
-      return isKept;
-    };
-    const outcome = await this.#replicate(this.#final(changes), update, left, isSafe, isDone);
-    // A change that was held back has not been proposed, so its outcome is known even at the deadline.
-    const hasExpired = isHeldBack && E.isLeft(outcome) && outcome.left.type === "Timeout";
-    return hasExpired ? E.left(this.#parts.requests.rejected("InvalidChange")) : outcome;
+    const { probes, requests, system } = this.#parts;
+    for (;;) {
+      const keepsQuorum = this.#quorumCheck(changes);
+      let isHeldBack = false;
+      const isSafe = (): boolean => {
+        const isKept = keepsQuorum();
+        const awaited = isKept ? [] : this.awaitedVoters(changes);
+        for (const id of awaited) probes.refresh(id);
+        isHeldBack = awaited.length > 0 || (isHeldBack && !isKept);
+        return isKept;
+      };
+      const outcome = await this.#replicate(this.#final(changes), update, left, isSafe, isDone);
+      if (E.isRight(outcome) || !isHeldBack || this.#parts.engine.node.role !== "leader") return outcome;
+      // The change has not been proposed, so it has no effect, unless a promised promotion completes it later.
+      const isPromised = [...changes.add?.keys() ?? [], ...changes.promote ?? []].some((id) =>
+        system.cluster.promised.has(id)
+      );
+      if (!isPromised) return E.left(requests.rejected("InvalidChange"));
+      if (this.#isOver(left())) return E.left({ type: "Timeout" });
+    }
   }
 
   /** The running voters that must load a snapshot before the change has a quorum. None if waiting for them cannot help. */

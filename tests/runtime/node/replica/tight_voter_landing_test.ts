@@ -62,3 +62,15 @@ landingTest("a change is proposed at once if the voter has ample room, or the qu
     await world.cluster.waitFor(removing);
   }
 });
+
+landingTest("adding a tight voter times out, and is not rejected, because its promotion completes later", async () => {
+  await using world = await withLateVoter(400 * KIB);
+  const { cluster, follower, leader, voter } = world;
+  right(await cluster.waitFor(leader.node!.changeMembers({ learners: new Map([[3, "node-3"]]) })));
+  right((await world.remove(leader, follower, 5_000)).outcome);
+  const outcome = await cluster.waitFor(leader.node!.changeMembers({ promote: [3] }, { timeoutMs: 10_000 }));
+  assertEquals([left(outcome).type, leader.reducer!.configuration.voters], ["Timeout", [leader.id]]);
+  voter.disk.resize(8 * MIB);
+  await cluster.clock.advance(15_000);
+  assertEquals(leader.reducer!.configuration.voters, [leader.id, 3]);
+});
