@@ -46,7 +46,11 @@ async function loadRestored<Command, Reply, Query, Answer>(
   // A user's state machine may rely on never being called again after it has thrown.
   if (first !== null && (first.type !== "NoRoom" || discardOf(machine.durability) === undefined)) return first;
   const backup = await openOrigin(path, storage, snapshot, clock);
-  if (backup === null) return first ?? await loadSnapshot(parts, snapshot);
+  if (backup === null) {
+    const kept = first ?? await loadSnapshot(parts, snapshot);
+    const hint = `It needs less if it can open its backup ${path}, which is missing, inaccessible, changed or damaged.`;
+    return kept.type === "NoRoom" ? { ...kept, message: `${kept.message} ${hint}` } : kept;
+  }
 
   const advice = `empty the data directory, and restore ${path} again`;
   logger.log(
@@ -56,6 +60,9 @@ async function loadRestored<Command, Reply, Query, Answer>(
   let result: LoadResult | undefined;
   try {
     result = await loadSnapshot(parts, snapshot, { hasBackup: true, hasFailedBefore: true });
+    // Otherwise a start before the first tick would find the log without its snapshot, and call it corrupt.
+    const durable = result.type === "Loaded" ? await machine.durability?.sync() ?? 0 : 0;
+    if (durable >= snapshot.index) await storage.dropSnapshots?.(snapshot.index);
     return result;
   } finally {
     if (result?.type !== "Loaded" && O.isSome(storage.found.identity)) {

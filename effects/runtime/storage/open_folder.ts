@@ -112,7 +112,14 @@ async function openOrRebuild(
   const rebuilt = await rebuildFolder(folder, settings.repair, settings.pause);
   if (E.isRight(rebuilt)) return await openLocked(folder, settings, unlock, [`${message} ${rebuilt.right}`])();
   const changes = settings.repair.isStateLost ? "No file of the log was changed." : "No file was changed.";
-  return E.left({ ...opened.left, message: `${message} It cannot be repaired, because ${rebuilt.left}. ${changes}` });
+  // A restored node may delete its snapshot while it loads it.
+  const advice = settings.repair.applied === 0 && opened.left.path.endsWith(".snap") && !hasSnapshots(folder)
+    ? " If this node was stopped during its first start after a restore, restore the backup again into an empty directory."
+    : "";
+  return E.left({
+    ...opened.left,
+    message: `${message} It cannot be repaired, because ${rebuilt.left}. ${changes}${advice}`,
+  });
 }
 
 function openLocked(

@@ -57,6 +57,7 @@ for (const [store, volumeMib, change, starts] of ROWS) {
     fs.rmSync(`${directory}/backup`, { force: true });
     await restored.start();
     assertEquals(right(await cluster.waitFor(restored.node!.propose(1))), 8);
+    assertEquals(restored.disk.list("data").filter((name) => name.endsWith(".corrupt")), []);
     await cluster.close();
   });
 }
