@@ -233,7 +233,7 @@ releaseTest("a node stays slow until its last slowdown ends or the cluster is he
   assert(outcome.tally.simulatedMs < 12_000, "it is slow again after everything was made good");
   const again: PlannedEvent = { type: "crashes", at: 2_300, node: 2, forMs: 100 };
   assert(
-    await silence([slow(2_000, 900, 2_000), again, slow(3_500, 900, 2_000)], 4_800, 5_500) > 200,
+    await silence([slow(2_000, 900, 2_000), again, slow(3_500, 900, 4_000)], 4_800, 7_500) > 200,
     "another process",
   );
 });
