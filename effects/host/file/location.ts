@@ -60,7 +60,8 @@ function placeOf(path: string): Place {
 function findFirst(paths: readonly string[]): ReturnType<Location["find"]> {
   for (const path of paths) {
     try {
-      const { dev, ino, size } = fs.statSync(path);
+      // This runs after every write, and in Deno, node:fs takes three times as long.
+      const { dev, ino, size } = "Deno" in globalThis ? Deno.statSync(path) : fs.statSync(path);
       return { id: `${dev}:${ino}`, size, place: () => placeOf(followLinks(path)) };
     } catch (error) {
       // After a change of the working directory, the relative path may lead anywhere.

@@ -24,7 +24,8 @@ export class PathGuard {
 
   /** Call before an append, which would leave a gap or overwrite a line if the file was rewritten in place. */
   checkSize(file: DiskFile, size: number): void {
-    if (file.size() !== size) throw this.#error("changed");
+    // Exactly one byte must remain. In Deno, reading it is cheaper than asking for the size.
+    if (file.read(new Uint8Array(2), size - 1) !== 1) throw this.#error("changed");
   }
 
   /** Rejects unless the path leads to the `size` bytes of the open `file`. */
