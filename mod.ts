@@ -69,9 +69,9 @@
  * | ------------------------------------------------- | --------------------- |
  * | the whole shell, to learn Raft or to control it   | {@linkcode step}      |
  * | a state machine and its network, also in browsers | {@linkcode startHost} |
- * | the same machine, but no network                  | {@linkcode startNode} |
+ * | only a state machine, for servers                 | {@linkcode startNode} |
  * | only a reducer of a small JSON state              | {@linkcode replicate} |
- * | only a job, which one process must run            | {@linkcode startJob}  |
+ * | only a job, which one leader must run             | {@linkcode startJob}  |
  * | nothing: you have a Redis or HTTP client          | RaftKV, in `/kv`      |
  *
  * [`/effects`](https://jsr.io/@raftfold/raftfold/doc/effects) has examples of `startNode`, `replicate` and `startJob`. In
