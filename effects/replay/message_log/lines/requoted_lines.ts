@@ -10,9 +10,9 @@ export interface RequotedLine {
 
 const QUOTED_MARKER = String.raw`"{\"raftfold\":`;
 
-/** `text` begins inside a JavaScript string in single quotes or backticks, as `util.inspect` prints it. */
+/** `text` begins inside a JavaScript string in single quotes or backticks, as `util.inspect` prints it, or in a TAP comment. */
 export function readInspected(text: string): RequotedLine | null {
-  return readStart(text.replace(/\\([\\'`])/g, "$1"));
+  return readStart(text.replace(/\\([\\'`#])/g, "$1"));
 }
 
 /** Reads a string from `start` to the end of `text` whose quotes are escaped, but not its backslashes. */
