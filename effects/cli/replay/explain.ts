@@ -101,13 +101,14 @@ function explainRecordings(
   words: DescribeOptions,
 ): TaskEither<Problem, Explanation> {
   const isOverview = !needsPayloads(options) && options.term === undefined;
-  const hasOwnHost = reportsOf(input.recordings).length > 0;
+  const reports = reportsOf(input.recordings);
+  const source = { hasOwnHost: reports.length > 0, hasFailed: reports.some(({ verdict }) => verdict === "failed") };
   return pipe(
     loadTimelines(input, options),
     TE.flatMap(({ preface, timelines }) =>
       pipe(
         timelines,
-        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words, { hasOwnHost })),
+        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words, source)),
         T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
           timelines,
@@ -160,7 +161,7 @@ function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
-  source: { readonly hasOwnHost: boolean },
+  source: { readonly hasOwnHost: boolean; readonly hasFailed: boolean },
 ): TaskEither<Problem, readonly Chapter[]> {
   return attempt(async () => {
     const answer = answerQuery(timeline, options, words);
@@ -171,9 +172,11 @@ function buildChapters(
       ? null
       : orThrow(await readLogs(timeline, options.logs, { findings, range })());
     const elsewhere = logs?.elsewhere;
+    // "No problem was found" would contradict the section on safety.
+    const omitsFindings = source.hasFailed && findings.length === 0 && logs === null;
     const chapters = range === null
       ? [
-        { title: "", sentences: explainFindings(timeline, findings, elsewhere, source) },
+        { title: "", sentences: omitsFindings ? [] : explainFindings(timeline, findings, elsewhere, source) },
         { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
         { title: "Other anomalies", sentences: explainOddities(timeline) },
       ]

@@ -95,6 +95,7 @@ async function foldFiles(
   const hooksFor: HooksFor = (lines) => {
     const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
     return {
+      onRun: () => story.beginRun(),
       onEvent: (event, steps, isExact) => {
         story.begin(event);
         if (steps.length > 0) active.add(event.node);

@@ -94,7 +94,7 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
       if (message.type === "Persisted" || to === node || ignored !== undefined) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);
       else if (fate === "down") {
-        pushTo(down, `arrived while node ${to} ${describeAbsence(timeline, to, number)}`, number);
+        pushTo(down, `could not arrive while node ${to} ${describeAbsence(timeline, to, number)}`, number);
       }
     }
   }
@@ -105,7 +105,11 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   }
   narrateLargestGroups(ignored, (rest) => `were ignored in ${many(rest, "other way")}`, narrator);
   narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);
-  narrateLargestGroups(down, (rest) => `arrived while one of ${many(rest, "other node")} was absent`, narrator);
+  narrateLargestGroups(
+    down,
+    (rest) => `could not arrive while one of ${many(rest, "other node")} was absent`,
+    narrator,
+  );
 }
 
 /** Lists the largest groups of messages and summarizes the rest. */

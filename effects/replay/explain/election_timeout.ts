@@ -117,9 +117,9 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
     const what = many(down.length, "message");
     narrator.say(
       2,
-      `${what} from leader ${leader} arrived while the node ${describeAbsence(timeline, node, down[0])} (sent in ${
-        formatSteps(down)
-      }).`,
+      `${what} from leader ${leader} could not arrive while the node ${
+        describeAbsence(timeline, node, down[0])
+      } (sent in ${formatSteps(down)}).`,
       down,
     );
   }

@@ -41,7 +41,7 @@ export function explainFindings(
   // The caller may have selected the notes of a time range, which say nothing about the rest.
   const hasOnlyNotes = all.length === 0 || (all.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove));
   if (hasOnlyNotes && others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
-    narrator.say(0, `No problem was found in ${describeScope(timeline)}.`);
+    narrator.say(0, `No problem was found in ${describeScope(timeline, hasOwnHost)}.`);
   }
   for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
     narrator.say(0, (isPlannedMove(finding) ? "Note: " : "") + describeFinding(finding), [
@@ -61,13 +61,14 @@ export function explainFindings(
   return narrator.sentences;
 }
 
-function describeScope(timeline: Timeline): string {
+function describeScope(timeline: Timeline, hasOwnHost: boolean): string {
   const { columns: { at }, nodes } = timeline;
   const members = [...timeline.state(timeline.length).values()].flatMap(({ configuration }) => configuration.members);
   const missing = [...new Set(members)].filter((id) => !nodes.includes(id)).sort((a, b) => a - b);
-  const found = `${durationInWords(at[at.length - 1] - at[0])} of recordings of ${
-    nodesInWords(nodes)
-  }. Nearly full disks and requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
+  const unseen = hasOwnHost
+    ? "A message log does not show requests that never reached the reducer"
+    : "Nearly full disks and requests that never reached the Raft log appear only in the nodes' logs (--logs)";
+  const found = `${durationInWords(at[at.length - 1] - at[0])} of recordings of ${nodesInWords(nodes)}. ${unseen}`;
   return missing.length === 0 ? found : `${found}. There is no recording of ${nodesInWords(missing)}`;
 }
 

@@ -81,7 +81,7 @@ function narrateLeaderlessTerms(
   const refused = answers.filter(({ granted }) => granted === false).length;
   const unasked = answers.map(({ request }) => request).filter(neverArrived);
   const down = unasked.filter(({ fate }) => fate === "down").length;
-  const whileDown = down === 0 ? "" : `${down} arrived while the voter was absent, `;
+  const whileDown = down === 0 ? "" : `${down} could not arrive while the voter was absent, `;
   const ignored = answers.filter(({ request }) => request.ignored !== undefined).length;
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ response }) => neverArrived(response)).length;

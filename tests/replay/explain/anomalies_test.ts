@@ -87,7 +87,7 @@ Deno.test("a stopped node is distinguished from a network partition", async () =
     settle(6, true),
   ]);
   const down = linesOfSentences(explainOddities(dead)).join("\n");
-  assertStringIncludes(down, "2 messages arrived while node 2 was down (steps 20 and 26).");
+  assertStringIncludes(down, "2 messages could not arrive while node 2 was down (steps 20 and 26).");
 });
 
 landingTest(
@@ -99,13 +99,13 @@ landingTest(
     assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
     const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
     assert(
-      /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was absent, \d+ were refused, and/
+      /Of \d+ vote requests, \d+ never arrived, [1-9]\d* could not arrive while the voter was absent, \d+ were refused, and/
         .test(
           leadership,
         ),
       leadership,
     );
-    assert(!leadership.includes(" 0 arrived while"), leadership);
+    assert(!leadership.includes(" 0 could not arrive while"), leadership);
   },
 );
 

@@ -168,7 +168,7 @@ No recorded node held an entry at index 9. The logs end as follows: node 1 to 2/
   assertStringIncludes(odd, "At the end leader 1 holds 1 entry that is not committed: 2 to 2.");
   assertStringIncludes(odd, "At the end leader 1 knows that node 2 holds the log up to 1 of 2");
   assert(!odd.includes("never arrived"), "the message of step 16 may have been in flight when the recording ended");
-  assertStringIncludes(odd, "1 message arrived while node 2 had stopped (step 20).");
+  assertStringIncludes(odd, "1 message could not arrive while node 2 had stopped (step 20).");
 });
 
 Deno.test("a majority holds an entry of an older term, and the leader may not count it (§5.4.2)", async () => {

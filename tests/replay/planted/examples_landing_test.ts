@@ -1,10 +1,10 @@
 /** Single runs for what the seeded ones do not compare: the wording of a report, and the limits of separating tests. */
-import { assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayText } from "../../../effects/replay/message_log/read_log.ts";
 import { run } from "../../cli/replay/command_line.ts";
-import { inFolder } from "../../support/directory.ts";
+import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { claimsAbout } from "./claims.ts";
 import { outputOf } from "./parallel_tests.ts";
@@ -47,7 +47,9 @@ Deno.test("the report shows the first altered byte, whether or not the size chan
 });
 
 Deno.test("the advice for a wiped node names isNew", async () => {
-  assertStringIncludes(reportOf(await linesOf({ seed: 1 }, wipeNode1)).hints[0].cause, "isNew");
+  const { hints } = reportOf(await linesOf({ seed: 2 }, wipeNode1));
+  assertStringIncludes(hints[0].cause, "isNew");
+  assertStringIncludes(hints[1].cause, "follows from the empty restart");
 });
 
 Deno.test("a finding among parallel tests names its test", async () => {
@@ -55,12 +57,30 @@ Deno.test("a finding among parallel tests names its test", async () => {
   assertMatch(notes.join(), /The findings are in the test .*"0\.1"/);
 });
 
-Deno.test("explain says that it takes several tests for one cluster", () =>
-  inFolder(async (folder) => {
-    const lines = await outputOf(2, { recorderPer: "test" });
-    await Deno.writeTextFile(`${folder}/test.log`, lines.map(({ text }) => `${text}\n`).join(""));
-    assertMatch((await run("explain", `${folder}/test.log`)).err, /The log has [46] runs/);
-  }));
+async function runOn(command: string, lines: readonly Line[]): ReturnType<typeof run> {
+  const path = `${tempDirectory()}/test.log`;
+  await Deno.writeTextFile(path, lines.map(({ text }) => `${text}\n`).join(""));
+  return await run(command, path);
+}
+
+Deno.test("replay counts no restart between tests, and explain says that it takes them for one cluster", async () => {
+  const lines = [testLine("a"), ...await linesOf({ seed: 1 }), testLine("b"), ...await linesOf({ seed: 2 })];
+  assertNotMatch((await runOn("replay", lines)).out, /[1-9]\d* restart/);
+  assertStringIncludes((await runOn("explain", lines)).err, "The log has 2 runs");
+});
+
+Deno.test("explain does not call a run with a violation free of problems", async () => {
+  const lines = await linesOf({ seed: 1, hasTimes: true }, (hosts) => {
+    hosts.network = (packet) => JSON.parse(JSON.stringify(packet).replace("command", "other"));
+  });
+  assertNotMatch((await runOn("explain", lines)).out, /No problem/);
+});
+
+Deno.test("the TAP output of node --test is readable if a command contains a number sign", async () => {
+  const lines = await linesOf({ seed: 1 }, (hosts) => hosts.leader!.propose("order #1 \\#"));
+  const comments = lines.map(({ text }) => `# ${text.replace(/[\\#]/g, "\\$&")}`);
+  assertEquals(right(checkLog(comments)).verdict, "passed");
+});
 
 Deno.test("inseparable tests get the remedy, and a violation within one recorder still fails", async () => {
   const report = reportOf(await outputOf(5, { recorderPer: "test", isFaulty: true, statesApplied: true }));

@@ -39,6 +39,7 @@ function checkNativeSection(
   const events = withoutStrayVoters(section.events, nodes, log);
   if (events !== section.events && nodes.length > 0) notes.add(STRAY_VOTERS);
   if (!hasAnythingToCheck(events, nodes)) return [];
+  hooks.onRun?.();
   const played = new Set<NodeId>();
   const result = checkGroup(events, {
     ...log,

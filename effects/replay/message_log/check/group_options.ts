@@ -27,6 +27,8 @@ export interface ReplayHooks {
   readonly defersCauses?: boolean;
   /** Check only this test and its subtests. */
   readonly test?: string | undefined;
+  /** Called before the events of each run of a native log. Its nodes do not continue those of an earlier run. */
+  readonly onRun?: () => void;
   /** Called for each state and reducer input. `isExact` is false if the steps only illustrate the log. */
   readonly onEvent?: (event: LogEvent, steps: readonly LogStep[], isExact: boolean) => void;
 }

@@ -35,7 +35,7 @@ export interface ProcessLog {
 export interface MarkedRun {
   /** The names in its lines. */
   readonly tests: readonly string[];
-  /** Whether tests ran in parallel. The run then belongs to one of `tests`, of which the most likely comes first. */
+  /** Whether tests ran in parallel. The run then belongs to one of `tests`, of which the latest comes first. */
   readonly isParallel?: boolean;
 }
 

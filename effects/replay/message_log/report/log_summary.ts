@@ -136,6 +136,12 @@ export class LogSummary {
     countState(this.summary, happened.state);
   }
 
+  /** The first start of a node in another run, such as the next test, is not a restart. */
+  beginRun(): void {
+    this.#flushCommits();
+    this.#stepped.clear();
+  }
+
   take(step: LogStep, isExact: boolean): void {
     const { after, before, line, message, outbox } = step;
     if (isExact && this.#lines.length <= MAX_FOLDED_LINES) {

@@ -50,8 +50,8 @@ export function describeMarkedRuns(runs: MergedFiles["runs"], groups: readonly C
 function quotedNames({ isParallel, tests }: MarkedRun): readonly string[] {
   const names = tests.map((name) => `"${name}"`);
   if (!isParallel || names.length < 2) return names;
-  const others = names.length > MAX_NAMED_TESTS ? "one that began earlier" : names.slice(1).join(" or ");
-  return [`${names[0]} (or ${others})`];
+  const earlier = names.length > MAX_NAMED_TESTS ? ["an earlier one"] : [];
+  return [[...names.slice(0, MAX_NAMED_TESTS), ...earlier].join(" or ")];
 }
 
 export function describeIgnoredTests(

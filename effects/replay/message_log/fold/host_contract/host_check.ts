@@ -79,7 +79,7 @@ export class HostCheck {
       const { mistake, quotes } = finding;
       const breach = breaches[i];
       if (breach === null || breaches.indexOf(breach) < i) return [];
-      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseMistake(mistake);
+      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseLater(finding, ordered);
       return [{
         kind: hintKindOf(breach),
         message: describeMistake(mistake),
@@ -119,6 +119,22 @@ export class HostCheck {
       quotes: [[lost.line, "the step that is lost"], [line, "the old state"]],
     };
   }
+}
+
+function diagnoseLater(finding: Finding, all: readonly Finding[]): Diagnosis {
+  const diagnosis = diagnoseMistake(finding.mistake);
+  if (!followsFromEmptyRestart(finding, all)) return diagnosis;
+  const pointer = { id: "earlier-hint", text: "It probably follows from the empty restart. Fix that first." };
+  return { ...diagnosis, causes: [pointer, ...diagnosis.causes] };
+}
+
+/** A node that has restarted empty contradicts its leader's commit index, even if its host stores every entry. */
+function followsFromEmptyRestart(finding: Finding, all: readonly Finding[]): boolean {
+  const { mistake } = finding;
+  return mistake.kind === "objection" && mistake.type === "CommitBeyondLog" &&
+    all.some((one) =>
+      one.mistake.kind === "restarts-empty" && one.mistake.node === mistake.node && lineOf(one) < lineOf(finding)
+    );
 }
 
 /** The line at which a mistake begins to matter: the unanswered effect, or else the line that shows it. */
