@@ -25,6 +25,19 @@ landingTest(
   },
 );
 
+landingTest("forward: an overloaded follower soon stops wasting commands on a link that takes seconds", async () => {
+  await using cluster = await distantCluster(SMALL_BATCHES);
+  cluster.delaysOf = ({ entries, type }) => [type === "ProposeBatch" || entries !== undefined ? 700 : 5];
+  const proposals = [];
+  for (let i = 0; i < 600; i++) {
+    proposals.push(cluster.host(2).propose("a"));
+    await cluster.clock.advance(35);
+  }
+  const later = (await cluster.until(Promise.all(proposals))).slice(250, 550);
+  assertEquals(later.filter((result) => E.isLeft(result) && result.left.mayTakeEffect).length, 0);
+  assertGreater(later.filter(E.isRight).length, 130);
+});
+
 Deno.test("forward: a burst that barely fits its timeout completes", async () => {
   await using cluster = await distantCluster(SMALL_BATCHES);
   const burst = Array.from({ length: 80 }, () => cluster.host(2).propose("a", { timeoutMs: 500 }));

@@ -17,7 +17,7 @@ export interface Overload {
   readonly busyTicks: number;
   /** The ticks since a command was wasted or refused. */
   readonly calmTicks: number;
-  /** A command with fewer ticks left is late. Each round with waste adds one. */
+  /** A command with fewer ticks left is late. Each round with waste adds at least one. */
   readonly margin: number;
   /** The consecutive rounds in which signals have wasted all their commands. */
   readonly abortedRounds: number;
@@ -30,6 +30,8 @@ export interface Overload {
 /** How the commands that were sent have ended during one round. */
 export interface Round {
   readonly timedOut: number;
+  /** The most ticks that have proved too few for a command that had mostly waited in the queue. */
+  readonly tooFewTicks: number;
   readonly aborted: number;
   /** The highest age of an aborted command, in ticks. */
   readonly abortedAge: number;
@@ -41,6 +43,14 @@ export interface Queued {
   readonly age: number;
   readonly timeout: number;
   readonly hasSignal: boolean;
+  /** The number of batches that wait behind its own. The last one may still be filling. */
+  readonly laterBatches: number;
+}
+
+/** A command that has ended after it was sent. */
+export interface Ended extends Pick<Queued, "age" | "hasSignal"> {
+  readonly outcome: "Succeeded" | "Aborted" | "Timeout";
+  readonly ticksInFlight: number;
 }
 
 export const NO_OVERLOAD: Overload = {
@@ -51,16 +61,35 @@ export const NO_OVERLOAD: Overload = {
   signalTicks: Infinity,
   signalsSeenAt: 0,
 };
-export const NEW_ROUND: Round = { timedOut: 0, aborted: 0, abortedAge: 0, succeededWithSignal: 0 };
+export const NEW_ROUND: Round = { timedOut: 0, tooFewTicks: 0, aborted: 0, abortedAge: 0, succeededWithSignal: 0 };
 
-export function isLate(overload: Overload, { age, hasSignal, timeout }: Queued, electionTick: number): boolean {
+export function isLate(
+  overload: Overload,
+  { age, hasSignal, laterBatches, timeout }: Queued,
+  electionTick: number,
+): boolean {
   const { busyTicks, margin, signalTicks } = overload;
-  if (busyTicks >= electionTick && age > Math.ceil(LATE_SHARE * timeout)) return true;
+  if (busyTicks >= electionTick && age > Math.ceil(LATE_SHARE * timeout)) return laterBatches > 0;
   const ticksLeft = Math.min(timeout, hasSignal ? signalTicks : Infinity) - age;
-  return margin > 0 && ticksLeft < margin;
+  // The margin may be too wide, so a full batch must remain. Otherwise the link would be idle.
+  return margin > 0 && ticksLeft < margin && laterBatches > 1;
 }
 
-/** Call for a round at whose end several batches are queued. Waste without a queue is not caused by overload. */
+export function afterCommand(round: Round, { age, hasSignal, outcome, ticksInFlight }: Ended): Round {
+  switch (outcome) {
+    case "Succeeded":
+      return hasSignal ? { ...round, succeededWithSignal: round.succeededWithSignal + 1 } : round;
+    case "Aborted":
+      return { ...round, aborted: round.aborted + 1, abortedAge: Math.max(round.abortedAge, age) };
+    case "Timeout": {
+      // A command that was sent early has failed for another reason, such as an outage.
+      const tooFewTicks = Math.max(round.tooFewTicks, ticksInFlight <= age / 2 ? ticksInFlight : 0);
+      return { ...round, timedOut: round.timedOut + 1, tooFewTicks };
+    }
+  }
+}
+
+/** Call for a round at whose end further batches are queued. Waste without a queue is not caused by overload. */
 export function afterRound(before: Overload, round: Round): Overload {
   const { aborted, abortedAge, succeededWithSignal, timedOut } = round;
   if (aborted + succeededWithSignal + timedOut === 0) return before;
@@ -72,7 +101,7 @@ export function afterRound(before: Overload, round: Round): Overload {
     ...before,
     abortedRounds,
     calmTicks: timedOut + abortedRounds > 0 ? 0 : before.calmTicks,
-    margin: timedOut > 0 || doSignalsExpire ? before.margin + 1 : before.margin,
+    margin: timedOut > 0 || doSignalsExpire ? Math.max(before.margin + 1, 2 * round.tooFewTicks) : before.margin,
     ...doSignalsExpire && { signalTicks: abortedAge, signalsSeenAt: before.busyTicks },
   };
 }
@@ -84,7 +113,7 @@ export function afterRefusal(overload: Overload): Overload {
 /** What was learned is forgotten when the overload has ended, so that it cannot affect a later burst. */
 export function afterTick(before: Overload, isBusy: boolean, electionTick: number): Overload {
   if (!isBusy) return NO_OVERLOAD;
-  const kept = before.calmTicks < electionTick ? before : NO_OVERLOAD;
+  const kept = before.calmTicks < electionTick + before.margin ? before : NO_OVERLOAD;
   const isStale = before.busyTicks - kept.signalsSeenAt >= SIGNAL_TIMEOUTS * electionTick;
   return {
     ...kept,

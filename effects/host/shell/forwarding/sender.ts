@@ -135,8 +135,9 @@ export class ForwardingSender {
   #register(batch: Batch): Submission {
     const submission: Submission = { batch, requests: [...batch.requests] };
     this.#submissions.set(batch.ticket, submission);
+    const sentAt = this.#requests.ticks;
     batch.onFinish = (request, outcome) => {
-      if (batch.phase === "submitted") this.#shedder.count(request, outcome);
+      if (batch.phase === "submitted") this.#shedder.count(request, outcome, sentAt);
       if (batch.requests.size > 0) return;
       this.#unregister(batch);
       this.#give({ type: "Abandon", ticket: batch.ticket });

@@ -1,6 +1,7 @@
 // Counts wasted commands for core/host/forwarding/overload.ts, and refuses those that it finds late.
 import * as E from "fp-ts/lib/Either.js";
 import {
+  afterCommand,
   afterRefusal,
   afterRound,
   afterTick,
@@ -29,27 +30,24 @@ export class Shedder {
     this.#overload = afterTick(this.#overload, isBusy, this.#settings.raft.electionTick);
   }
 
-  /** Call when a command that was sent has ended. */
-  count({ limits, madeAt }: Request, outcome: Outcome<unknown>): void {
-    const round = this.#round;
-    if (E.isRight(outcome)) {
-      if (limits.signal !== undefined) this.#round = { ...round, succeededWithSignal: round.succeededWithSignal + 1 };
-    } else if (outcome.left.type === "Timeout") {
-      this.#round = { ...round, timedOut: round.timedOut + 1 };
-    } else if (outcome.left.type === "Aborted") {
-      const abortedAge = Math.max(round.abortedAge, this.#requests.ticks - madeAt);
-      this.#round = { ...round, aborted: round.aborted + 1, abortedAge };
-    }
+  /** Call when a command that was sent at the tick `sentAt` has ended. */
+  count({ limits, madeAt }: Request, result: Outcome<unknown>, sentAt: number): void {
+    const outcome = E.isRight(result) ? "Succeeded" : result.left.type;
+    if (outcome !== "Succeeded" && outcome !== "Timeout" && outcome !== "Aborted") return;
+    const { ticks } = this.#requests;
+    const hasSignal = limits.signal !== undefined;
+    this.#round = afterCommand(this.#round, { outcome, hasSignal, age: ticks - madeAt, ticksInFlight: ticks - sentAt });
   }
 
   /** Call before a batch is sent. It replaces the late commands by later ones, and may leave none. */
   prepare(batch: Batch): void {
-    if (this.#hasBacklog(batch)) this.#overload = afterRound(this.#overload, this.#round);
+    const hasQueue = this.#countLater(batch) > 0;
+    if (hasQueue) this.#overload = afterRound(this.#overload, this.#round);
     this.#round = NEW_ROUND;
-    if (batch.wait !== "proposals sendable") return;
+    if (!hasQueue) return;
     // The iterator also visits the commands that join the batch meanwhile.
     for (const request of batch.requests) {
-      if (this.#hasBacklog(batch) && this.#isLate(request)) {
+      if (this.#isLate(request)) {
         request.finish(FAILURES.Overloaded);
         this.#overload = afterRefusal(this.#overload);
       }
@@ -57,14 +55,18 @@ export class Shedder {
     }
   }
 
-  /** Whether a full batch waits behind this one. The last batch is still filling. Refusing more would leave the link idle. */
-  #hasBacklog({ wait }: Batch): boolean {
-    return wait === "proposals sendable" && this.#requests.countWaiting(wait) > 2;
+  #countLater({ wait }: Batch): number {
+    return wait === "proposals sendable" ? this.#requests.countWaiting(wait) - 1 : 0;
   }
 
-  #isLate({ limits: { signal, timeoutMs }, madeAt }: Request): boolean {
+  #isLate({ batch, limits: { signal, timeoutMs }, madeAt }: Request): boolean {
     const { raft, tickMs } = this.#settings;
-    const queued = { age: this.#requests.ticks - madeAt, timeout: timeoutMs / tickMs, hasSignal: signal !== undefined };
+    const queued = {
+      age: this.#requests.ticks - madeAt,
+      timeout: timeoutMs / tickMs,
+      hasSignal: signal !== undefined,
+      laterBatches: this.#countLater(batch),
+    };
     return isLate(this.#overload, queued, raft.electionTick);
   }
 }
