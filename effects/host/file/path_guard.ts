@@ -24,8 +24,8 @@ export class PathGuard {
 
   /** Call before an append, which would leave a gap or overwrite a line if the file was rewritten in place. */
   checkSize(file: DiskFile, size: number): void {
-    // Exactly one byte must remain. In Deno, reading it is cheaper than asking for the size.
-    if (file.read(new Uint8Array(2), size - 1) !== 1) throw this.#error("changed");
+    // In Deno, asking by the path is much cheaper than asking the open file.
+    if (!this.#isUnchanged(this.#location.find(), size) && file.size() !== size) throw this.#error("changed");
   }
 
   /** Rejects unless the path leads to the `size` bytes of the open `file`. */
@@ -33,11 +33,15 @@ export class PathGuard {
     const found = this.#location.find();
     if (found === "forbidden") return; // this proves nothing, because the process may have dropped its privileges
     if (found === "missing") throw this.#error("deleted or moved");
-    if (found.id === this.#id && found.size === size) return;
+    if (this.#isUnchanged(found, size)) return;
     // Some file systems renumber inodes or cache sizes, so only the content shows that the file is another one.
     this.checkSize(file, size);
     await this.#checkContent(found.place(), endOf(file), size);
     this.#id = found.id;
+  }
+
+  #isUnchanged(found: ReturnType<Location["find"]>, size: number): boolean {
+    return typeof found !== "string" && found.id === this.#id && found.size === size;
   }
 
   async #checkContent({ disk, name }: Place, expectedEnd: Bytes, size: number): Promise<void> {
