@@ -61,33 +61,49 @@ landingTest("on Express with its defaults, a burst, a command of 2 MB and a snap
 landingTest(
   "the example's WebSockets replace a connection that has fallen silent, and keep one that works",
   async () => {
-    const received: unknown[] = [];
-    let connections = 0;
-    await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
-      if (++connections === 1) return Deno.upgradeWebSocket(request).response; // it ignores all messages
-      return acceptPeer(request, { receive: (json) => (received.push(json), json !== "close") });
+    const received: string[] = [];
+    const sockets: WebSocket[] = [];
+    await using peer = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
+      const { response, socket } = Deno.upgradeWebSocket(request);
+      const number = sockets.push(socket);
+      socket.onmessage = ({ data }) => received.push(`${JSON.parse(data)} on ${number}`);
+      return response;
     });
-    const { WebSocket: RealSocket } = globalThis;
-    const events: string[] = [];
-    globalThis.WebSocket = class extends RealSocket {
-      constructor(url: string | URL) {
-        super(url);
-        for (const type of ["open", "message", "close"]) this.addEventListener(type, () => events.push(type));
-      }
-    };
-    using _restore = { [Symbol.dispose]: () => globalThis.WebSocket = RealSocket };
-    const sendUntil = (json: string, event: string, count: number) => {
-      sendToPeer(server.addr.port - 7100, json);
-      return waitFor(event, () => events.filter((type) => type === event).length === count);
-    };
-    let now = 0;
+    const id = peer.addr.port - 7100;
+    let [now, heard] = [0, 0];
     using _now = stub(performance, "now", () => now);
-    await sendUntil("lost", "open", 1);
-    for (const count of [1, 2]) {
-      now += 6_000;
-      await sendUntil("arrives", "message", count);
-    }
-    await sendUntil("close", "close", 2);
-    assertEquals([received, connections], [["arrives", "arrives", "close"], 2]);
+    await using own = Deno.serve(
+      { hostname: "127.0.0.1", port: 0, onListen() {} },
+      (request) => acceptPeer(request, { receive: () => ++heard > 0 }),
+    );
+    const send = (text: string) => {
+      sendToPeer(id, text);
+      return waitFor(text, () => received.some((one) => one.startsWith(text)));
+    };
+    const answerOnNewConnection = async () => {
+      const [socket, before] = [new WebSocket(`ws://127.0.0.1:${own.addr.port}`), heard];
+      socket.onopen = () => socket.send(JSON.stringify({ from: id }));
+      await waitFor("the answer", () => heard > before);
+      socket.close();
+      await once(socket, "close");
+    };
+
+    await send("first");
+    now += 6_000;
+    await send("after silence");
+    await answerOnNewConnection();
+    now += 6_000;
+    await send("after an answer");
+    await answerOnNewConnection();
+    await send("after the peer reconnects");
+    now += 6_000;
+    await answerOnNewConnection();
+    await waitFor("closed sockets", () => sockets.every(({ readyState }) => readyState === WebSocket.CLOSED));
+    assertEquals(received, [
+      "first on 1",
+      "after silence on 2",
+      "after an answer on 2",
+      "after the peer reconnects on 3",
+    ]);
   },
 );

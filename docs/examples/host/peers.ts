@@ -5,9 +5,7 @@ import type { RunningHost } from "@raftfold/raftfold/host";
 
 /** Messages to a peer are dropped while its socket has this many unsent bytes. */
 const MAX_BUFFERED_BYTES = 10_000_000;
-/** A peer confirms that messages arrive with an empty one, a *receipt*, at most this often. */
-const RECEIPT_MS = 1_000;
-/** A connection is replaced if it has waited this long for a receipt. */
+/** A connection is replaced if its peer has sent nothing for this long after a message. */
 const MAX_SILENCE_MS = 5_000;
 
 export function portOf(id: number): number {
@@ -24,7 +22,8 @@ export function bypassProxy(): void {
 
 interface Connection {
   readonly socket: WebSocket;
-  /** When the first message was sent that no receipt has followed. */
+  readonly createdAt: number;
+  /** When the first message was sent since the peer was last heard. */
   waitingSince: number | null;
 }
 
@@ -46,10 +45,8 @@ export function sendToPeer(to: number, json: unknown): void {
 
 function connect(to: number, firstText: string): Connection {
   const socket = new WebSocket(`ws://127.0.0.1:${portOf(to)}/raft`);
-  const connection: Connection = { socket, waitingSince: performance.now() };
   socket.onopen = () => socket.send(firstText);
-  socket.onmessage = () => connection.waitingSince = null;
-  return connection;
+  return { socket, createdAt: performance.now(), waitingSince: performance.now() };
 }
 
 /** If a peer's machine vanishes or a firewall forgets the connection, TCP takes many minutes to notice. */
@@ -60,15 +57,20 @@ function isDead({ socket, waitingSince }: Connection): boolean {
 
 export function acceptPeer(request: Request, host: Pick<RunningHost, "receive">): Response {
   const { response, socket } = Deno.upgradeWebSocket(request);
-  let lastReceiptAt = -Infinity;
+  let isNew = true;
   socket.onmessage = ({ data }) => {
-    if (performance.now() - lastReceiptAt >= RECEIPT_MS && socket.readyState === WebSocket.OPEN) {
-      lastReceiptAt = performance.now();
-      socket.send("");
-    }
     const json = Json.parse(data);
-    const isValid = E.isRight(json) && host.receive(json.right);
-    if (!isValid) socket.close();
+    if (E.isLeft(json) || !host.receive(json.right)) return socket.close();
+    heardFrom(Object(json.right).from, isNew);
+    isNew = false;
   };
   return response;
+}
+
+/** Each direction has its own connection. A peer may have replaced its connection because ours has fallen silent. */
+function heardFrom(peer: number, isNewConnection: boolean): void {
+  const connection = connections.get(peer);
+  if (connection === undefined) return;
+  connection.waitingSince = null;
+  if (isNewConnection && performance.now() - connection.createdAt > MAX_SILENCE_MS) connection.socket.close();
 }
