@@ -6,7 +6,6 @@ import type { Append, PeerMessage } from "../message.ts";
 
 /** The commit index must not arrive later than it would have, so the next append must be about as quick to carry. */
 const MAX_BYTES = 4_096;
-const MAX_ENTRIES = 64;
 
 export function isEmptyAppend(message: PeerMessage): message is Append {
   return message.type === "Append" && message.entries.length === 0;
@@ -15,5 +14,6 @@ export function isEmptyAppend(message: PeerMessage): message is Append {
 /** Whether `next`, a later message to the same peer, has every effect that `empty` would have. */
 export function replaces(next: PeerMessage, empty: Append): boolean {
   if (next.type !== "Append" || next.term !== empty.term || next.prev.index !== empty.prev.index) return false;
-  return next.entries.length <= MAX_ENTRIES && payloadSize(next.entries) <= MAX_BYTES;
+  // Concurrent callers already share their messages. On sockets without TCP_NODELAY, omitting theirs causes more pauses.
+  return next.entries.length <= 1 && payloadSize(next.entries) <= MAX_BYTES;
 }
