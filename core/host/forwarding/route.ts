@@ -31,13 +31,12 @@ export interface LeaderMessage {
  * `view` is from before Raft has handled the message. A leader writes only to members, so a node that is none is being added,
  * unless the message is late. A node that is catching up may yet pass an old removal.
  */
-export function learn(learned: Learned, view: View, { hasMore, isOffer, term }: LeaderMessage): Learned {
-  if (term < view.term) return learned;
-  return {
-    offeredTerm: isOffer ? term : learned.offeredTerm,
-    endedTerm: learned.endedTerm,
-    rejoinTicks: hasMore || !view.members.includes(view.id) ? view.electionTick : 0,
-  };
+export function learn<State extends Learned>(state: State, view: View, message: LeaderMessage): State {
+  if (message.term < view.term) return state;
+  const offeredTerm = message.isOffer ? message.term : state.offeredTerm;
+  const rejoinTicks = message.hasMore || !view.members.includes(view.id) ? view.electionTick : 0;
+  const isKnown = offeredTerm === state.offeredTerm && rejoinTicks === state.rejoinTicks;
+  return isKnown ? state : { ...state, offeredTerm, rejoinTicks };
 }
 
 export function routeOf(view: View, { endedTerm, offeredTerm, rejoinTicks }: Learned): Route {

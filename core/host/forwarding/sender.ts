@@ -121,7 +121,7 @@ export function stepSender(state: SenderState, input: SenderInput): SenderStep {
     case "Abandon":
       return [abandon(state, input.ticket), []];
     case "Heard":
-      return [{ ...state, ...learn(state, input.view, input.message) }, []];
+      return [learn(state, input.view, input.message), []];
     case "Response":
       return input.response.type === "ReadBatchResponse"
         ? receiveIndex(state, input.response)
@@ -256,6 +256,7 @@ function settleAppended(state: SenderState, { applied }: View, results: Results)
 function settleUnanswered(state: SenderState, { applied }: View, results: Results): SenderStep {
   if (state.proposing === null) return [state, []];
   const { message, ticket } = state.proposing;
+  if (results.size === 0 && applied.term <= message.term) return [state, []];
   const watch = withResults(state.proposing.watch, results);
   if (applied.term <= message.term) return [{ ...state, proposing: { ...state.proposing, watch } }, []];
   return andThen([state, doubt(ticket, countUncertain(watch, message, applied), "AnswerLost")], returnAll);

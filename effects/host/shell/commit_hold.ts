@@ -15,6 +15,8 @@ export class CommitHold {
   readonly #network: Network;
   readonly #held = new Map<NodeId, Append>();
   #responses: "unknown" | "immediate" | "delayed" = "unknown";
+  /** Whether the last entries came as a batch. The next ones then probably do too, and a hold would be in vain. */
+  #isBatching = false;
   #tick: "none" | "running" | "over" = "none";
 
   constructor(network: Network) {
@@ -40,7 +42,10 @@ export class CommitHold {
       this.#held.delete(message.to);
       if (!replaces(message, held) || this.#network.mayNeedParts(message)) this.#network.send(held);
     }
-    if (this.#responses !== "delayed" || !isEmptyAppend(message)) return this.#network.send(message);
+    if (message.type === "Append" && message.entries.length > 0) this.#isBatching = message.entries.length > 1;
+    if (this.#responses !== "delayed" || this.#isBatching || !isEmptyAppend(message)) {
+      return this.#network.send(message);
+    }
     if (this.#held.size === 0) hold().then(() => this.release());
     this.#held.set(message.to, message);
   }
