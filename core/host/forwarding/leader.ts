@@ -76,9 +76,10 @@ function receive(state: LeaderState, view: View, request: BatchRequest): LeaderS
 }
 
 /** Continues a step with the waiting batches, up to the first one that must be appended. The next needs a new view. */
-function answerWaiting([state, outbox]: LeaderStep, view: View): LeaderStep {
-  const [batch] = state.waiting;
-  if (batch === undefined || view.isBusy || outbox.at(-1)?.type === "Append") return [state, outbox];
+function answerWaiting(step: LeaderStep, view: View): LeaderStep {
+  const [state, outbox] = step;
+  const batch = state.waiting.at(0);
+  if (batch === undefined || view.isBusy || outbox.at(-1)?.type === "Append") return step;
   const [after, effects] = answerBatch({ ...state, waiting: state.waiting.slice(1) }, view, batch);
   return answerWaiting([after, [...outbox, ...effects]], view);
 }

@@ -125,7 +125,9 @@ export class Network {
 
   async #transmit(to: NodeId, json: unknown): Promise<void> {
     try {
-      if (!this.#isClosed) await this.#settings.send(to, json);
+      const sending = this.#isClosed ? undefined : this.#settings.send(to, json);
+      // Awaiting anything else would cost each message a microtask.
+      if (typeof sending === "object") await sending;
     } catch (error) {
       this.#remember(to, error);
     }

@@ -37,6 +37,8 @@ const FIELDS: Readonly<Record<ShellMessage["type"], object>> = {
   PartResponse: { ...TRANSFER, start: integer, end: integer },
 };
 
+const TYPES: ReadonlySet<unknown> = new Set(Object.keys(FIELDS));
+
 export const SHELL_MESSAGE: JsonCodec<ShellMessage> = taggedUnion(
   "message",
   Object.fromEntries(
@@ -53,5 +55,5 @@ export const OFFER: t.Type<{ readonly forward: true }> = t.type({ forward: t.lit
 export function isShellMessage<A extends { readonly type?: unknown }>(
   message: A,
 ): message is A & Pick<ShellMessage, "type"> {
-  return typeof message.type === "string" && Object.hasOwn(FIELDS, message.type);
+  return TYPES.has(message.type);
 }

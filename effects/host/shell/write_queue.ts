@@ -95,7 +95,9 @@ export class WriteQueue {
 function mergePersists(hardState: HardState, persists: readonly Persist[]): Persist {
   let snapshot: Persist["snapshot"] = O.none;
   let entries: Entry[] = [];
+  const then: Persist["then"][number][] = [];
   for (const persist of persists) {
+    then.push(...persist.then);
     if (O.isSome(persist.snapshot)) {
       snapshot = persist.snapshot;
       entries = [];
@@ -106,6 +108,5 @@ function mergePersists(hardState: HardState, persists: readonly Persist[]): Pers
     }
   }
   const sync = persists.some(({ sync }) => sync);
-  const then = persists.flatMap(({ then }) => then);
   return { type: "Persist", hardState: O.some(hardState), snapshot, entries, sync, then };
 }
