@@ -81,12 +81,12 @@ function removeBundlerComments(): void {
   for (const path of listFiles("dist/command", ".js")) edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
 }
 
-/** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. The ES modules keep them. */
+/** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. The reducer keeps them. */
 function removeIndentation(): void {
   // Its input is indented with spaces, so a tab there may belong to a template literal.
   const withTab = listFiles(MODULES, ".js").find((path) => /^\t/m.test(readFileSync(path, "utf8")));
   if (withTab !== undefined) throw new Error(`A line of ${withTab} begins with a tab.`);
-  for (const path of ["dist/cjs", "dist/command"].flatMap((directory) => listFiles(directory, ".js"))) {
+  for (const path of ["dist/cjs", "dist/command", "dist/effects"].flatMap((directory) => listFiles(directory, ".js"))) {
     edit(path, (text) => text.replaceAll(/^\t+/gm, ""));
   }
 }
