@@ -139,6 +139,7 @@ export function afterProbe(node: Node, before: Option<Probing>, append: Append, 
   return O.some({ term, prev, repeatAt: tick + wait, wait });
 }
 
-function progressOf(node: Node, peer: NodeId): Option<Progress> {
+/** None unless `node` leads and `peer` is a member. */
+export function progressOf(node: Node, peer: NodeId): Option<Progress> {
   return node.role === "leader" ? O.fromNullable(node.own.progress[positionOf(node.configuration, peer)]) : O.none;
 }

@@ -1,5 +1,7 @@
 // Observes the peers for core/host/stalls.ts, and words its warning.
+import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import { progressOf } from "../../../core/host/catch_up.ts";
 import type { BatchRequest } from "../../../core/host/forwarding/protocol.ts";
 import { NO_STALL, observe, type Stall } from "../../../core/host/stalls.ts";
 import type { PeerMessage } from "../../../core/message.ts";
@@ -43,7 +45,7 @@ export class Stalls {
   tick(node: Node): void {
     this.#ticks++;
     for (const [peer, message] of this.#lastSent) {
-      const progress = node.role === "leader" ? node.own.progress[node.configuration.members.indexOf(peer)] : undefined;
+      const progress = O.toUndefined(progressOf(node, peer));
       if (progress !== undefined && (progress.match < node.log.lastIndex || progress.state === "probe")) {
         this.observe(peer, progress.match, message);
       } else {
