@@ -3,17 +3,17 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type EntryId, isWhole, type NodeId } from "../../core/entry.ts";
-import type { Message, PeerMessage } from "../../core/message.ts";
+import type { PeerMessage } from "../../core/message.ts";
 import type * as core from "../../core/outbox.ts";
 import { TEXT_DIALECT } from "../json/text_dialect.ts";
 import { persistFields } from "../json/persist.ts";
 import { withFieldPaths } from "../json/errors.ts";
-import { type MessageCodecs, messageCodecs } from "../json/message.ts";
+import { type CodecsOf, describeHostMessage, type Sendable, sendableCodecs } from "../json/sendable.ts";
 import { completeStruct, required } from "../json/struct.ts";
 import { mapCodec } from "../json/values.ts";
 import { isForwarded } from "../runtime/wire/message_table.ts";
 
-const CODECS: MessageCodecs = messageCodecs(TEXT_DIALECT);
+const CODECS: CodecsOf<Sendable> = sendableCodecs(TEXT_DIALECT);
 
 /**
  * The codec of the messages that node `id` may receive from the network. Send `JSON.stringify(codec.encode(message))`,
@@ -33,7 +33,7 @@ const CODECS: MessageCodecs = messageCodecs(TEXT_DIALECT);
  * ```
  */
 export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
-  return withFieldPaths(mapCodec<Message, PeerMessage>(
+  return withFieldPaths(mapCodec<Sendable, PeerMessage>(
     `a peer message for node ${id}`,
     CODECS.message,
     (value): value is PeerMessage => CODECS.message.is(value) && E.isRight(checkMessage(value, id)),
@@ -42,8 +42,8 @@ export function peerMessageFor(id: NodeId): t.Type<PeerMessage, unknown> {
   ));
 }
 
-function checkMessage(message: Message, id: NodeId): E.Either<string, PeerMessage> {
-  if (!("from" in message)) return E.left(`${message.type} is a host message, which no peer may send`);
+function checkMessage(message: Sendable, id: NodeId): E.Either<string, PeerMessage> {
+  if (message.type === "Persisted") return E.left(describeHostMessage(message.type));
   const { from, term, to, type } = message;
   // `step` ignores `to`, so a vote for one candidate would count for every candidate that receives it.
   if (to !== id) return E.left(`"to" must be ${JSON.stringify(id)}, got ${to}`);

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Entry, entryAt, type Proposal, proposal as proposalOf } from "../../core/entry.ts";
-import { type JsonDialect, UNKNOWN_SIZE } from "./message.ts";
+import { type JsonDialect, UNKNOWN_SIZE } from "./sendable.ts";
 import { completeStruct, isObject } from "./struct.ts";
 import { type JsonCodec, mapCodec, option } from "./values.ts";
 import { bytes } from "./text_bytes.ts";

@@ -59,9 +59,9 @@ export const nonNegativeInteger: JsonCodec<number> = new t.Type<number, unknown>
 );
 
 /** Any number. Values that JSON lacks, such as `Infinity`, are strings. */
-export const anyNumber: JsonCodec<number> = mapCodec(
+export const anyNumber: JsonCodec<number> = /* @__PURE__ */ mapCodec(
   "number",
-  t.union([t.number, t.string]),
+  /* @__PURE__ */ t.union([t.number, t.string]),
   (value): value is number => typeof value === "number",
   (value) => {
     if (typeof value === "number") return E.right(value);

@@ -4,7 +4,7 @@ import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import type { PartMessage } from "../../../core/host/parts/protocol.ts";
-import { HEADER } from "../../json/message.ts";
+import { HEADER } from "../../json/sendable.ts";
 import { completeStruct, type Field, required } from "../../json/struct.ts";
 import { bytes } from "../../json/text_bytes.ts";
 import { arrayOf, type JsonCodec, nonNegativeInteger, taggedUnion } from "../../json/values.ts";

@@ -47,6 +47,9 @@ export interface Values {
 /** The kind of a message field. */
 export type Kind = keyof Values;
 
+/** The kinds that the messages in an outbox may have. A host has JSON codecs only for these. */
+export type SendableKind = Exclude<Kind, "real" | "confChange" | "peerMessage" | "whyIgnored">;
+
 /** The kinds whose values are of type `A`, neither wider nor narrower. */
 type KindOf<A> = { readonly [K in Kind]: [A, Values[K]] extends [Values[K], A] ? K : never }[Kind];
 
@@ -161,7 +164,7 @@ export const PEER_FIELDS: {
   ForwardedReadIndex: { context: "bytes" },
   ReadIndexResponse: { context: "bytes", index: "whole" },
   ForwardedTransferLeader: { transferee: "node" },
-};
+} satisfies Record<string, Record<string, SendableKind>>;
 
 export const HOST_FIELDS: {
   readonly [T in HostMessage["type"]]: FieldsOf<Extract<HostMessage, { readonly type: T }>>;

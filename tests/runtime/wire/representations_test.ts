@@ -4,6 +4,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import { type MessageCodecs, messageCodecs } from "../../../effects/json/message.ts";
+import { type Sendable, sendableCodecs } from "../../../effects/json/sendable.ts";
 import { TEXT_DIALECT } from "../../../effects/json/text_dialect.ts";
 import { MessageStore } from "../../../effects/replay/message_log/events/message_store.ts";
 import { EventPacker } from "../../../effects/replay/message_log/events/packed_events.ts";
@@ -68,6 +69,13 @@ Deno.test("the JSON of hosts, message logs and recordings keeps every field", ()
     const roundTrip = (message: Message): unknown => E.toUnion(codecs.message.decode(jsonOf(codecs, message)));
     assertForEachField(survives((messages) => messages.map(roundTrip)));
   }
+});
+
+Deno.test("a host's own codec keeps every field of the messages that an outbox can hold", () => {
+  const { decode, encode } = sendableCodecs(TEXT_DIALECT).message;
+  const roundTrip = (message: Message): unknown =>
+    E.toUnion(decode(JSON.parse(JSON.stringify(encode(message as Sendable)))));
+  assertForEachField(survives((messages) => messages.map(roundTrip)), [], OUTGOING);
 });
 
 Deno.test("the shortcut past the JSON codec keeps every field of the messages that it accepts", () => {

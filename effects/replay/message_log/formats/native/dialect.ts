@@ -7,7 +7,7 @@ import type { ConfChange } from "../../../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../../../core/conf_change_bytes.ts";
 import { type Bytes, type Entry, type EntryId, ORIGIN, type Proposal } from "../../../../../core/entry.ts";
 import { hash, payloadLength } from "../../../recording/json_dialect.ts";
-import { type MessageCodecs, messageCodecs } from "../../../../json/message.ts";
+import { confChangeCodec, type MessageCodecs, messageCodecs } from "../../../../json/message.ts";
 import { isObject, optional, required, struct } from "../../../../json/struct.ts";
 import { type JsonCodec, option } from "../../../../json/values.ts";
 import { LeftOut } from "../../../recording/payload.ts";
@@ -42,8 +42,9 @@ export const LOG_CODECS: MessageCodecs = messageCodecs({
 });
 
 /** A proposal may be a string, an object with `data`, or an object with a configuration `change`. */
-function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChange>): JsonCodec<Proposal> {
+function shortProposal(full: JsonCodec<Proposal>): JsonCodec<Proposal> {
   const sized = sizedProposal(full);
+  const confChange = confChangeCodec({ bytes, struct });
   const withChange = struct<{ readonly change: ConfChange }>(full.name, { change: required(confChange) });
   return new t.Type<Proposal, unknown>(
     full.name,

@@ -11,7 +11,8 @@ import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } fr
 import { LOG_CODECS } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { type FieldsOf, required, struct } from "../../../../json/struct.ts";
-import { persistFields, restrictedMessageCodec } from "../../../../json/persist.ts";
+import { persistFields } from "../../../../json/persist.ts";
+import type { Sendable } from "../../../../json/sendable.ts";
 import { bytes } from "../../../../json/text_bytes.ts";
 
 /** An action that the reducer asks its host to perform. */
@@ -26,8 +27,8 @@ const { entries, snapshot } = LOG_CODECS;
 
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
 export const Effect: t.Type<Effect, unknown> = withFieldPaths(unionCodec("an effect", {
-  Persist: persistFields(struct, { ...LOG_CODECS, message: Message }),
-  Send: { message: required(restrictedMessageCodec<core.Send["message"]>(Message, (message) => "from" in message)) },
+  Persist: persistFields(struct, { entries, snapshot, message: restrictedMessageCodec<Sendable>(isSendable) }),
+  Send: { message: required(restrictedMessageCodec<core.Send["message"]>((message) => "from" in message)) },
   Apply: { entries: required(entries) },
   RestoreSnapshot: { snapshot: required(snapshot) },
   SnapshotWanted: { to: required(nonNegativeInteger) },
@@ -85,6 +86,27 @@ function unionCodec<A extends Tagged<string>>(name: string, variants: Variants<A
         type,
         struct<A>(type, { type: required(t.literal(type)), ...members } as FieldsOf<A>),
       ]),
+    ),
+  );
+}
+
+function isSendable(message: Message): boolean {
+  return "from" in message || message.type === "Persisted";
+}
+
+/** The codec of the messages that satisfy `is`. */
+function restrictedMessageCodec<A extends Message>(
+  is: (message: Message) => boolean,
+): JsonCodec<A> {
+  return Message.pipe(
+    new t.Type<A, Message, Message>(
+      "message",
+      (value): value is A => Message.is(value) && is(value),
+      (message, context) =>
+        is(message)
+          ? t.success(message as A)
+          : t.failure(message, context, `${message.type} is a host message and cannot be sent`),
+      (message) => message,
     ),
   );
 }
