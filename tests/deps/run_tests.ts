@@ -2,9 +2,6 @@
 // stand-ins that the import map selects. `RAFTFOLD_STD=real` or `RAFTFOLD_STD=stand-ins` forces the choice.
 //
 // The modules cannot make this choice themselves, because an import from a registry that hangs cannot be canceled.
-import { listFiles } from "../structure/cycles.ts";
-import { COUNTS_VARIABLE, describeLaterTiers } from "../support/later_tiers.ts";
-import { runsLongTests } from "../support/tiers.ts";
 import { flagsForRealStd, PINNED_MODULES } from "./real_std.ts";
 
 const DOWNLOAD_TIMEOUT_MS = 4_000;
@@ -66,13 +63,18 @@ async function test(flags: readonly string[]): Promise<number> {
   if (directory === null) return await deno(args);
   const counts = `${directory}/${Deno.pid}`;
   Deno.writeTextFileSync(counts, "");
-  const code = await deno(args, { env: { [COUNTS_VARIABLE]: directory } });
+  const code = await deno(args, { env: { RAFTFOLD_COUNTS: directory } });
   const omitted = Deno.readTextFileSync(counts);
-  if (omitted !== "" && !runsLongTests && signalExitCode === undefined) {
-    const files = await listFiles(new URL("../", import.meta.url));
-    console.error(describeLaterTiers(omitted.split("\n"), files));
-  }
+  if (omitted !== "" && signalExitCode === undefined) await reportLaterTiers(omitted.split("\n"));
   return code;
+}
+
+/** This file also runs the tests of earlier releases, which lack these modules and report no omitted tests. */
+async function reportLaterTiers(omitted: readonly string[]): Promise<void> {
+  const { listFiles } = await import("../structure/cycles.ts");
+  const { describeLaterTiers } = await import("../support/later_tiers.ts");
+  const { runsLongTests } = await import("../support/tiers.ts");
+  if (!runsLongTests) console.error(describeLaterTiers(omitted, await listFiles(new URL("../", import.meta.url))));
 }
 
 function createDirectory(): string | null {

@@ -4,7 +4,7 @@
 import { declaredTests, tierOfFile } from "./tiers.ts";
 
 /** Names a directory. Its file has the launcher's process id, so the test runs that tests start are not counted. */
-export const COUNTS_VARIABLE = "RAFTFOLD_COUNTS";
+const COUNTS_VARIABLE = "RAFTFOLD_COUNTS";
 
 const COMMANDS = { landing: "deno task ci", release: "deno task ci --all" } as const;
 
