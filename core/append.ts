@@ -1,9 +1,9 @@
 // The follower's side of AppendEntries (§5.3).
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Draft, draftAs } from "./draft.ts";
 import { type Entry, type EntryId, idOrNone, isWhole, type NodeId } from "./entry.ts";
 import { checksPeers } from "./etcd_quirks.ts";
+import { O } from "./fp_ts.ts";
 import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
 import type { Append, AppendResponse } from "./message.ts";
 import type { Follower, Node } from "./node.ts";

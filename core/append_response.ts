@@ -1,10 +1,10 @@
 // The leader's handling of responses to `Append` and `InstallSnapshot` (§5.3).
-import * as O from "fp-ts/lib/Option.js";
 import { committedIndex } from "./commit.ts";
 import { positionOf } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import { type EntryId, isWhole } from "./entry.ts";
 import { checksPeers } from "./etcd_quirks.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import type { AppendResponse } from "./message.ts";
 import type { Leader } from "./node.ts";

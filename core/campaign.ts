@@ -8,14 +8,12 @@
 // - a node with a long election timeout has known no leader for about a second (`leaderless.ts`).
 //
 // A pre-vote that is won becomes an election (`candidate.ts`). `checkEligible` below lists what prevents a campaign.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { isInEarlyElection } from "./early_election.ts";
 import { type Entry, isConfChange, type NodeId } from "./entry.ts";
+import { E, O, pipe } from "./fp_ts.ts";
 import { type Handled, noEffects, persistThen } from "./handled.ts";
 import { isPromised } from "./lease.ts";
 import type { PeerMessage } from "./message.ts";

@@ -1,12 +1,11 @@
 // Candidates (§5.2) and pre-candidates (thesis §9.6): they count votes, and step down when their term has a leader.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, requestVotes, stepCampaign } from "./campaign.ts";
 import { stepCommitNotice } from "./commit_notice.ts";
 import { awaitsSupport } from "./early_election.ts";
 import { idOrNone } from "./entry.ts";
 import { checksPeers } from "./etcd_quirks.ts";
+import { O, pipe } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";

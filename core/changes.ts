@@ -1,7 +1,7 @@
 // Derives `Persist`, `Apply` and `RoleChanged` effects by comparing the node before and after a step, so that no
 // handler can forget them.
-import * as O from "fp-ts/lib/Option.js";
 import { NO_ENTRIES, sameId } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, persistThen } from "./handled.ts";
 import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";

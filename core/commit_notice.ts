@@ -5,10 +5,10 @@
 // every election: it refuses the shorter logs, but it cannot win itself, because it has applied its own removal or has
 // not yet applied its promotion. Such a node therefore exchanges commit positions with each candidate that it refuses.
 // Whichever of the two is behind applies the change, and campaigns among the right voters.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { isConfChange, isWhole, type NodeId } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import type { CommitNotice } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";

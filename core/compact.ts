@@ -1,7 +1,7 @@
 // Log compaction (§7). The host creates snapshots and decides when to compact.
-import * as O from "fp-ts/lib/Option.js";
 import { draft } from "./draft.ts";
 import { isWhole } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { fault, type Handled, noEffects, refuse } from "./handled.ts";
 import type { Compact, SnapshotAvailable } from "./message.ts";
 import type { Node } from "./node.ts";

@@ -1,5 +1,4 @@
 // Configuration changes (§6): one voter at a time, or several through joint consensus.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, isWhole, NO_BYTES, type NodeId } from "./entry.ts";
 import {
@@ -10,6 +9,7 @@ import {
   isJoint,
   NO_MEMBERS,
 } from "./configuration.ts";
+import { E } from "./fp_ts.ts";
 
 /**
  * `auto` uses joint consensus only for more than one change. `jointImplicit` always uses it and leaves it

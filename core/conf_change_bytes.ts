@@ -6,10 +6,10 @@
 // ```
 //
 // An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Change, ChangeType, ConfChange, Transition } from "./conf_change.ts";
 import { type Bytes, NO_BYTES, type Proposal, proposal } from "./entry.ts";
+import { E } from "./fp_ts.ts";
 
 const TYPES: readonly ChangeType[] = ["addNode", "removeNode", "updateNode", "addLearnerNode"];
 const TRANSITIONS: readonly Transition[] = ["auto", "jointImplicit", "jointExplicit"];

@@ -1,9 +1,9 @@
 // Handles the host's reports that writes are durable and that entries are applied.
-import * as O from "fp-ts/lib/Option.js";
 import { campaignEarly } from "./campaign.ts";
 import { type Draft, draft, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
 import { forgetRecovered } from "./facts.ts";
+import { O } from "./fp_ts.ts";
 import { fault, type Handled, noEffects, refuse } from "./handled.ts";
 import type { Log } from "./log.ts";
 import type { Applied, Persisted } from "./message.ts";

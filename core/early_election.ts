@@ -20,10 +20,10 @@
 // from it.
 //
 // The reason of the role change is `LeaderForgotten` after a closed connection, and `CampaignRequested` after a start.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { idOrNone, type NodeId, sameId } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { isPromised } from "./lease.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { ElectionState, Follower, Node, PreCandidate, Votes } from "./node.ts";

@@ -1,7 +1,7 @@
 // Log entries and their positions (§5.3).
 
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O } from "./fp_ts.ts";
 
 /** A node's permanent ID: a positive integer that is never reused. */
 export type NodeId = number;

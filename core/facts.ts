@@ -1,9 +1,9 @@
 // Records the facts that the host reports. The rules that use them are in `vote.ts`, `campaign.ts`,
 // `early_election.ts`, `lease.ts` and `succession.ts`.
-import * as O from "fp-ts/lib/Option.js";
 import { campaignEarly, stepCampaign, withdrawIfBarred } from "./campaign.ts";
 import { hasLostVoter, reviewEarlyElection } from "./early_election.ts";
 import { isWhole } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import { ageLease, agePromise, endShortPromise, forgetWaivedRounds, reviewShortLease } from "./lease.ts";
 import type { EntriesRecovered, Fact, PeerStatus, TermAnnounced, TimeElapsed } from "./message.ts";

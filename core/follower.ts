@@ -1,8 +1,8 @@
 // Followers (§5.2): they respond to leaders and candidates, and campaign when the election timer expires.
-import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, stepCampaign } from "./campaign.ts";
 import { stepCommitNotice } from "./commit_notice.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, type RoleMessage } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";

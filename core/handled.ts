@@ -1,6 +1,6 @@
 // What a message handler takes and returns, and helpers that build its result.
-import * as O from "fp-ts/lib/Option.js";
 import { NO_ENTRIES } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import type { Acknowledgement, Fact, Message, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, type RefusedReason } from "./outbox.ts";

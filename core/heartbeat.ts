@@ -1,9 +1,9 @@
 // Heartbeats and their responses (§5.2).
-import * as O from "fp-ts/lib/Option.js";
 import { heardFromLeader } from "./append.ts";
 import { positionOf } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import { fault, type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import { grantLease, renewPromise } from "./lease.ts";
 import type { Heartbeat, HeartbeatResponse } from "./message.ts";

@@ -1,9 +1,8 @@
 // The follower's side of InstallSnapshot (§7), used when the leader has compacted entries that the follower needs.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { accepted, heardFromLeader } from "./append.ts";
 import { restoreConfiguration } from "./conf_change.ts";
 import { isWhole, type NodeId } from "./entry.ts";
+import { E, O } from "./fp_ts.ts";
 import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
 import type { InstallSnapshot } from "./message.ts";
 import type { Follower } from "./node.ts";

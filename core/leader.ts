@@ -1,10 +1,9 @@
 // Leaders (§5.3): they replicate their log and check that they still have a quorum.
-import * as O from "fp-ts/lib/Option.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { stepAppendResponse } from "./append_response.ts";
 import { isQuorumActive, resetActivity } from "./check_quorum.ts";
 import { draftLeader } from "./draft.ts";
 import { avoidsStalls } from "./etcd_quirks.ts";
+import { O, pipe } from "./fp_ts.ts";
 import { type Handled, noEffects, type RoleMessage, withEffect } from "./handled.ts";
 import { beat, stepBeat, stepHeartbeatResponse } from "./heartbeat.ts";
 import type { Leader } from "./node.ts";

@@ -4,11 +4,11 @@
 // asks for pre-votes as often as with the default timeout. Voters that hear a leader or owe a promise ignore that.
 //
 // Each failed election doubles that interval.
-import * as O from "fp-ts/lib/Option.js";
 import { shortTicks } from "./blocking.ts";
 import { stepCampaign } from "./campaign.ts";
 import { isVoter } from "./configuration.ts";
 import { connectionTo, isWatching } from "./early_election.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects } from "./handled.ts";
 import { asksForShortPromises } from "./lease.ts";
 import type { Node, PreCandidate } from "./node.ts";

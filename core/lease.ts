@@ -18,11 +18,10 @@
 // A peer stops counting towards a short lease when the leader gets `promiseMs: 0` or `connected: false` for it. It
 // counts again only once it has answered a heartbeat that was sent after the connection reopened. No report shortens a
 // full promise, so a false or late one is safe.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isSingleton, isVoter, positionOf } from "./configuration.ts";
 import type { NodeId } from "./entry.ts";
+import { O, pipe } from "./fp_ts.ts";
 import type { Heartbeat, PeerStatus } from "./message.ts";
 import type { ElectionState, Follower, Leader, Lease, Node, Reads } from "./node.ts";
 import type { Options } from "./options.ts";

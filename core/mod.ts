@@ -119,7 +119,9 @@
  * | choosing a successor | `succession.ts` |
  * | elections during a membership change | `commit_notice.ts` |
  *
- * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts`, `bytes.ts` and `reads_as_off.ts` are helpers.
+ * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts`, `bytes.ts` and `reads_as_off.ts` are helpers. `fp_ts.ts`
+ * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
+ *
  * `etcd_quirks.ts` lets old recordings replay, and `root_exports.ts` lists the names for the root entry point. The
  * directories `forming/`, `leadership/` and `disk/` are not part of `step`: they hold the pure decisions of a running
  * node about who is a member, who should lead and what a disk allows.

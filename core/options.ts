@@ -1,6 +1,6 @@
 // The reducer's options, their defaults and their validation.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { E } from "./fp_ts.ts";
 import { readsAsOff } from "./reads_as_off.ts";
 
 /**

@@ -1,12 +1,11 @@
 // Appending and forwarding client proposals (§5.3).
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { accepted } from "./append.ts";
 import { isJoint, positionOf } from "./configuration.ts";
 import { decodeConfChange } from "./conf_change_bytes.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import { EMPTY_PROPOSAL, entryAt, isConfChange, NO_BYTES, payloadSize, type Proposal, proposal } from "./entry.ts";
+import { E, O } from "./fp_ts.ts";
 import { type Handled, noEffects, persistThen, refuse, withEffect } from "./handled.ts";
 import type { ForwardedPropose, Propose } from "./message.ts";
 import type { Candidate, Follower, Leader, PreCandidate } from "./node.ts";

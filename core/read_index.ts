@@ -3,13 +3,13 @@
 //
 // A deposed leader may not know that it is deposed, so it needs one of three proofs: a round of heartbeats (`ReadIndex`),
 // a lease (`LeaseRead`), or the request of a follower that completes its quorum (`WitnessedRead`).
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { hasCommittedInTerm } from "./commit.ts";
 import { isSingleton, isVoter } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
 import { avoidsStalls, checksPeers } from "./etcd_quirks.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import { asksForShortPromises, leaseMs } from "./lease.ts";
 import type { LeaseRead, ReadIndexResponse, Ticket, WitnessedRead } from "./message.ts";

@@ -1,10 +1,9 @@
 // Applying a committed configuration change (§6).
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { committedIndex } from "./commit.ts";
 import { changeConfiguration, type Changed } from "./conf_change.ts";
 import { isLearner, isVoter, positionOf } from "./configuration.ts";
 import { draft, draftLeader } from "./draft.ts";
+import { E, O } from "./fp_ts.ts";
 import { fault, type Handled, noEffects } from "./handled.ts";
 import type { ApplyConfChange } from "./message.ts";
 import type { Leader, Node } from "./node.ts";

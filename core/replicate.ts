@@ -1,9 +1,9 @@
 // The leader's side of replication (§5.3): chooses the next message for each peer.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { DraftLeader } from "./draft.ts";
 import { NO_ENTRIES, payloadSize } from "./entry.ts";
 import { avoidsStalls } from "./etcd_quirks.ts";
+import { O } from "./fp_ts.ts";
 import { type Handled, refuse } from "./handled.ts";
 import { listsMember } from "./install_snapshot.ts";
 import { askForPromise } from "./lease.ts";

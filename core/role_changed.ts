@@ -1,7 +1,7 @@
 // Builds the `RoleChanged` effect, including the cause of the change.
-import * as O from "fp-ts/lib/Option.js";
 import { isInEarlyElection } from "./early_election.ts";
 import { sameId } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { RoleChanged, RoleChangeReason } from "./outbox.ts";

@@ -1,7 +1,7 @@
 // The role transitions of Figure 4. Their parameter types make any other transition a compile error.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import type {
   Candidate,
   ElectionState,

@@ -1,11 +1,10 @@
 // Starts a node from its persistent state. "When servers start up, they begin as followers" (§5.2).
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type ConfChangeError, restoreConfiguration } from "./conf_change.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
 import { isWhole, type NodeId } from "./entry.ts";
+import { E, O } from "./fp_ts.ts";
 import { NO_FACTS } from "./roles.ts";
 import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";

@@ -1,11 +1,10 @@
 // When a leader gives up leadership, and to whom: `Resign`, and the options `autoTransfer` and `nominateSuccessor`.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { shortTicks } from "./blocking.ts";
 import { isFit } from "./campaign.ts";
 import { isVoter, positionOf } from "./configuration.ts";
 import type { NodeId } from "./entry.ts";
+import { O, pipe } from "./fp_ts.ts";
 import { type Handled, noEffects, withEffect } from "./handled.ts";
 import { isLeaseRevoked } from "./lease.ts";
 import type { Resign } from "./message.ts";

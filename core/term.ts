@@ -1,6 +1,6 @@
 // The term rules (§5.1), which apply before a message is handled.
-import * as O from "fp-ts/lib/Option.js";
 import { idOrNone } from "./entry.ts";
+import { O } from "./fp_ts.ts";
 import type { PeerMessage } from "./message.ts";
 import { accepted } from "./append.ts";
 import { stepCommitNotice } from "./commit_notice.ts";

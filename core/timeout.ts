@@ -1,10 +1,9 @@
 // Election timeouts (§5.2): randomized, so that split votes are rare and resolve quickly.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { defaultCampaign, isPromotable, stepCampaign, whyBarred } from "./campaign.ts";
 import { positionOf } from "./configuration.ts";
 import { isFirstRound, isInEarlyElection, tickEarlyElection } from "./early_election.ts";
+import { O, pipe } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import { tickLeaderless } from "./leaderless.ts";
 import { isPromised } from "./lease.ts";

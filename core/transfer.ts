@@ -1,6 +1,4 @@
 // Leadership transfer (thesis §3.10): the leader brings the target up to date and then asks it to campaign at once.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { campaign, stepCampaign } from "./campaign.ts";
 import { isQuorumActive, resetActivity } from "./check_quorum.ts";
@@ -9,6 +7,7 @@ import { type DraftLeader, draftLeader } from "./draft.ts";
 import { connectionTo, hasJustClosed } from "./early_election.ts";
 import type { NodeId } from "./entry.ts";
 import { avoidsStalls } from "./etcd_quirks.ts";
+import { E, O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import { revokeLease } from "./lease.ts";
 import type { ForwardedTransferLeader, Ticket, TimeoutNow, TransferLeader } from "./message.ts";

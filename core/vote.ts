@@ -2,15 +2,13 @@
 //
 // A node first decides whether to consider a request at all. An ignored request changes nothing, not even the term, so
 // it cannot disturb a working leader. The node then adopts the request's term, and grants or refuses its vote.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { noticeForRefused } from "./commit_notice.ts";
 import type { Configuration } from "./configuration.ts";
 import { isFromDeposedLeader, isRival, outranks } from "./early_election.ts";
 import { type EntryId, idOrNone, type NodeId, sameId } from "./entry.ts";
+import { E, O, pipe } from "./fp_ts.ts";
 import { ackWhenDurable, type Handled, noEffects, refuse } from "./handled.ts";
 import { isPromised } from "./lease.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";

@@ -1,7 +1,7 @@
 // Addresses and lists of members, and what they prove.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 
 export type Address = string;
 

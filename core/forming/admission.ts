@@ -3,10 +3,9 @@
 // Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged entry (§5.2). Wiped
 // disks, old copies and partial restores break those assumptions, so such peers are refused. These rules have no state
 // besides what is stored, and the shell reports their findings to `stepForming`.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import { type Handshake, type KnownPeer, knownPeer, type Profile, type Remembered } from "./handshake.ts";
 import type { VersionGap } from "./reasons.ts";
 import { versionGap } from "./versions.ts";

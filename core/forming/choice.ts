@@ -1,8 +1,7 @@
 // Which of the clusters that have answered an empty process is its own, and why that cluster has not added it yet.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import type { Address } from "./addresses.ts";
 import { mayBeForeign } from "./deployments.ts";
 import { type Answered, isListedCluster } from "./probe.ts";

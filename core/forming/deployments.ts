@@ -10,7 +10,7 @@
 //   resolve to the process, it joins once it finds most of the members under the name, or otherwise after a minute.
 // - An ephemeral process that has met a cluster founds no other until that cluster proves to be foreign: it keeps
 //   answering for 30 s, while neither finds the other under the shared name.
-import * as O from "fp-ts/lib/Option.js";
+import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { DNS_CACHE_MS, isStatic, withContacts } from "./addresses.ts";
 import type { Answered } from "./probe.ts";

@@ -3,9 +3,9 @@
 //
 // A removed process keeps running its node and keeps its data: the others may need its vote to learn of the change, and
 // its answers keep empty processes from founding a second cluster.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import type { Address } from "./addresses.ts";
 import { joinRequest } from "./founding.ts";

@@ -9,12 +9,10 @@
 //   leader continues, with one probe a second.
 //
 // If a founder was interrupted, and the others have founded the cluster without it, it abandons its attempt and joins.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { E, O, pipe } from "../fp_ts.ts";
 import { type Address, type Incarnation, isSame, isStatic, numbered } from "./addresses.ts";
 import { type Answered, answered, type ProbeAnswer, type ProbeRequest, type ProbeResult } from "./probe.ts";
 import type { WhyNotFounded } from "./reasons.ts";

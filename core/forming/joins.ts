@@ -4,11 +4,9 @@
 // an empty node is configured with that member's address, or if the member has declared itself ephemeral.
 //
 // If more than three processes join at once, the later ones repeat their requests less often, but at least every 3 s.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { E, O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Incarnation, isStatic } from "./addresses.ts";
 import type { JoinRequest, MemberView, View } from "./observation.ts";

@@ -1,8 +1,8 @@
 // How an ephemeral member leaves when it closes. It declares that over its open connections, the leader removes it
 // (`wanted_voters.ts`), and each member answers with its roster once it has stored the removal. Probes carry the same
 // request and answers where no connection can.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O } from "../fp_ts.ts";
 import type { Departure, FormingStep } from "./action.ts";
 import type { Address } from "./addresses.ts";
 import type { MemberView, View } from "./observation.ts";

@@ -2,8 +2,8 @@
 //
 // Every member keeps these facts, so that they outlast an election. An ephemeral member declares its presence in each
 // handshake and whenever it changes, which also informs a member that has just joined.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import type { Action, FormingStep, Reconfigure } from "./action.ts";
 import type { Presence } from "./handshake.ts";
 import type { MemberView, View } from "./observation.ts";

@@ -3,9 +3,8 @@
 // Giving way cannot be undone. A node does so only if each cluster reaches the other, or if its list merely extends the
 // other's, in which case it would have joined at its start. A node with a change in its log never gives way, so the
 // majority that holds a committed change keeps running.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O, pipe } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { type Address, DNS_CACHE_MS, hasGrown, isSame, isStatic, withContacts } from "./addresses.ts";
 import type { View } from "./observation.ts";

@@ -1,8 +1,7 @@
 // Forming while a node runs: which rules see each event, what the node answers to probes, and when it must stop because
 // its own data is wrong.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Address, isPartOf, isSame } from "./addresses.ts";
 import { changeVoters, declared, tickEphemeral, withRosters } from "./ephemeral.ts";

@@ -3,9 +3,7 @@
 //
 // A process that joins gets an unused id from the leader, because under an old id it could repeat a vote that it has
 // forgotten.
-import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import { E, O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, Wait } from "./action.ts";
 import {
   type Address,

@@ -1,9 +1,8 @@
 // What a process does with the data directory that it finds. A running node never moves its own data: it stores its
 // decision and stops, so a restart after a kill takes the same path as a planned one.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, MoveAside } from "./action.ts";
 import { type Address, type Founders, hasGrown, isSame } from "./addresses.ts";
 import type { Misplaced, Opened, Started } from "./observation.ts";

@@ -1,6 +1,6 @@
 // The survey: a running node keeps probing its list for joining nodes, for members that have moved, and for a second
 // cluster. A healthy cluster with one IP address per node sends no probes.
-import * as O from "fp-ts/lib/Option.js";
+import { O } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Address, isStatic } from "./addresses.ts";
 import { addresseesOf, ownRequest } from "./ephemeral.ts";

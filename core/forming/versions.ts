@@ -1,7 +1,7 @@
 // Whether a process is recent enough for a cluster. An outdated member would be refused by every peer, and would still
 // hold back every later rollout. A process that is joining must not become outdated meanwhile.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O } from "../fp_ts.ts";
 import type { VersionGap } from "./reasons.ts";
 
 /** A version that is not stated passes. */

@@ -1,8 +1,7 @@
 // What the rules of a running node share: questions about the node, and the way in which rules are combined.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { type Address, sharedNameOf } from "./addresses.ts";
 import type { MemberView, Removed, View } from "./observation.ts";

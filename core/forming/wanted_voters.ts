@@ -26,10 +26,9 @@
 // - A removed member is still running. It runs no job and founds no cluster, but asks to join again. Ids are never
 //   reused, so it gets a new one. It then renames its files to `*.removed-ID`, which replaces any earlier such files.
 //   If its `appVersion` is outdated, it stops instead.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 
 export interface MemberFacts {
   readonly id: NodeId;

@@ -1,10 +1,10 @@
 // The decisions of `startHost` about a follower that is far behind: when a snapshot or a probe is sent again, and from
 // where the follower will continue. A message that is repeated too early competes with its own original for the link, so
 // the host drops it. To the reducer that is a loss, after which it tries again.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { positionOf } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import type { Append, PeerMessage } from "../message.ts";
 import type { Node } from "../node.ts";
 import type { Progress } from "../progress.ts";

@@ -1,6 +1,6 @@
 // What has become of an entry that a leader has appended, as any node can tell from the entries that it applies.
-import * as E from "fp-ts/lib/Either.js";
 import type { Entry, EntryId } from "../entry.ts";
+import { E } from "../fp_ts.ts";
 
 /** An applied entry, and the machine's reply if it is a command. */
 export interface Result {

@@ -2,9 +2,9 @@
 //
 // A snapshot writes the whole state, so it is worth its cost only once the log has grown as large as the state. An
 // entry's *weight* is its size for that comparison.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Entry } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import type { Log } from "../log.ts";
 
 const MIB = 2 ** 20;

@@ -1,11 +1,10 @@
 // What a follower does about a leader that is worse than itself (`comparison.ts`). Once that is confirmed, it asks for
 // leadership as an operator would. A leader that is slow towards a majority may be unable to complete the transfer. That
 // majority then stops listening to it, and holds an election.
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import { compare, type TrackRecord, type Verdict } from "./comparison.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { isQuorum, linkTo, reportOf } from "./reach.ts";

@@ -1,6 +1,6 @@
 // The priority that a node claims, which depends on how its job fares.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { O } from "../fp_ts.ts";
 import { MEMORY_MS } from "./memory.ts";
 import type { LeadershipEvent } from "./view.ts";
 

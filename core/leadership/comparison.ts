@@ -3,9 +3,9 @@
 // Raft replaces only a silent leader. One with slow links, a slow process or a slow disk keeps sending heartbeats, and
 // so does one that a single follower cannot reach. No absolute limit tells such a leader from a slow cluster, so each
 // follower compares the leader with itself.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import { isLateWithoutBlock, LATE_DIVISOR, type LinkReport } from "./links.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { currentReportOf, isCalm, isQuorum, linkBetween, linkTo, reportOf } from "./reach.ts";

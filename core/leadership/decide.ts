@@ -9,9 +9,9 @@
 // - The reducer transfers from a leader that is stalled or outranked, by the condition and priority that this function
 //   returns (`../succession.ts`). It also picks the successor after a resignation.
 // - A follower finds that it would serve far better (`comparison.ts`), and takes over (`challenge.ts`).
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import type { Header } from "../message.ts";
 import type { WhyTransfer } from "../node.ts";
 import { type Challenge, ignoreLeader, isPending, NO_CHALLENGE, tickChallenge } from "./challenge.ts";

@@ -2,9 +2,9 @@
 // for a change that will be refused, or to a voter that is too busy applying earlier entries to execute it.
 //
 // The member that was asked polls the resulting voters. A follower that is in doubt leaves the decision to the leader.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import { majority } from "../quorum.ts";
 import { promptMs, recentMs } from "./contact.ts";
 import { stallLimitMs } from "./fitness.ts";

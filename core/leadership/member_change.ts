@@ -1,8 +1,8 @@
 // What must happen before a membership change. A leader that loses its vote steps down without a successor, so the other
 // voters would wait for their election timeout. A removed one could not even answer the writes that it had accepted.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 
 export interface PlannedChange {
   readonly leader: NodeId;

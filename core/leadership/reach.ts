@@ -1,6 +1,6 @@
 // How well the members reach each other, from this node's probes and the members' reports.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import { voteResult } from "../quorum.ts";
 import { STABLE_TIMEOUTS } from "../succession.ts";
 import {

@@ -1,8 +1,8 @@
 // When a requested transfer starts. Its target may have failed a moment ago, so the leader polls the possible targets
 // first, and keeps serving until one has answered.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import { heardVoters, outranks, promptMs } from "./contact.ts";
 import type { Timing } from "./links.ts";
 import type { MoveReason } from "./reasons.ts";

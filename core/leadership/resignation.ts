@@ -1,8 +1,7 @@
 // When a leader resigns, and which voters may take over. The reducer picks one of them (`../succession.ts`).
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
 import type { PriorityClaim } from "./claim.ts";
 import { heardVoters, inTurn, withoutSlow } from "./contact.ts";
 import { MEMORY_MS } from "./memory.ts";

@@ -9,8 +9,8 @@
 // - It has had three interruptions, and no minute without trouble since.
 // - Its round trips to a majority exceed 35 % of the promise.
 // - It has restarted or reconnected within five election timeouts, or within five seconds with a long timeout.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
+import { O } from "../fp_ts.ts";
 import { LATE_DIVISOR, PROBE_INTERVAL_MS, recentPauses, type Timing } from "./links.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { currentReportOf, isCalm, isQuorum, isSettling, linkBetween, linkTo, reportOf } from "./reach.ts";

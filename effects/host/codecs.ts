@@ -1,8 +1,8 @@
 // The JSON codecs of a host's network and disk. They write what `Message` and `Effect` of /log write, but they fill in
 // nothing: a default would turn a truncated rejection into an acknowledgement, or a damaged write into an empty one.
-import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type EntryId, isWhole, type NodeId } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
 import type { PeerMessage } from "../../core/message.ts";
 import type * as core from "../../core/outbox.ts";
 import { TEXT_DIALECT } from "../json/text_dialect.ts";

@@ -1,9 +1,8 @@
 // Recovers a node's durable state from its stored writes, and refuses writes that the reducer cannot have requested.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../core/configuration.ts";
 import { type NodeId, sameId } from "../../core/entry.ts";
+import { E, O } from "../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../core/outbox.ts";
 import type { Durable } from "../../core/start.ts";
 import { afterWrite, type DurableState, EMPTY_DISK } from "./pure_host.ts";

@@ -2,13 +2,12 @@
 //
 // {@linkcode drainHost} finishes all writes and applies immediately. To model a slow disk or a crash between them, call
 // {@linkcode flush} and {@linkcode apply} individually.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../core/conf_change.ts";
 import { decodeConfChange } from "../../core/conf_change_bytes.ts";
 import type { ConfigurationIds } from "../../core/configuration.ts";
 import { type Bytes, type Entry, isConfChange, NO_BYTES, type NodeId } from "../../core/entry.ts";
+import { E, O } from "../../core/fp_ts.ts";
 import { Log } from "../../core/log.ts";
 import type { Message, PeerMessage } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";

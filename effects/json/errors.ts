@@ -1,6 +1,6 @@
 // Formats io-ts validation errors.
-import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
+import { E } from "../../core/fp_ts.ts";
 import { previewJson } from "./struct.ts";
 
 /** For each error whose message starts with a path, the message without it. */

@@ -2,7 +2,6 @@
 // recordings and message logs share this one definition and differ only in their {@linkcode JsonDialect}.
 //
 // A host reads no other messages. `message.ts` adds those that only recordings and message logs contain.
-import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type ConfigurationIds, NO_MEMBERS } from "../../core/configuration.ts";
 import {
@@ -14,6 +13,7 @@ import {
   ORIGIN,
   type Proposal,
 } from "../../core/entry.ts";
+import { O } from "../../core/fp_ts.ts";
 import type { Header, Message, MessageType, PeerMessage, Persisted } from "../../core/message.ts";
 import type { Snapshot } from "../../core/snapshot.ts";
 import {

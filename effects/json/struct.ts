@@ -1,6 +1,6 @@
 // Object codecs with default values and errors that name the offending field.
-import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
+import { E } from "../../core/fp_ts.ts";
 import { type JsonCodec, validatePart } from "./values.ts";
 import { listInWords } from "../runtime/words.ts";
 

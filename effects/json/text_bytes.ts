@@ -1,7 +1,7 @@
 // Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
-import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
 import { equalBytes } from "../runtime/bytes.ts";
 import { isInstance } from "../runtime/realm.ts";
 import { bytes as base64, type JsonCodec } from "./values.ts";

@@ -1,9 +1,9 @@
 // The JSON dialect that hosts and message logs write: bytes are text where possible, and sizes are left out where they
 // follow from the other fields. A message log also reads short forms, which this dialect refuses.
-import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Entry, entryAt, type Proposal, proposal as proposalOf } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
 import { type JsonDialect, UNKNOWN_SIZE } from "./sendable.ts";
 import { completeStruct, isObject } from "./struct.ts";
 import { type JsonCodec, mapCodec, option } from "./values.ts";

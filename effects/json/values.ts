@@ -1,10 +1,9 @@
 // JSON codecs of primitive values, and combinators.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Bytes, isWhole } from "../../core/entry.ts";
+import { E, O } from "../../core/fp_ts.ts";
 import { fromBase64, toBase64 } from "../runtime/bytes.ts";
 import { isInstance } from "../runtime/realm.ts";
 

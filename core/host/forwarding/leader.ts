@@ -1,8 +1,8 @@
 // The leader's side of forwarding, as a reducer. protocol.ts has the rules. It holds at most one batch of commands and two
 // reads for each member.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../entry.ts";
+import { O } from "../../fp_ts.ts";
 import {
   type Answer,
   type BatchHeader,

@@ -1,6 +1,6 @@
 // Where a sender's requests go.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../entry.ts";
+import { O } from "../../fp_ts.ts";
 import type { View } from "./view.ts";
 
 /**

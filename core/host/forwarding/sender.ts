@@ -3,8 +3,8 @@
 //
 // The shell names each batch by a ticket, and tickets rise in the order of the calls. It keeps a new batch until `mayPropose`
 // or `mayRead` allows it, because requests still join and leave a batch that waits.
-import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../entry.ts";
+import { E } from "../../fp_ts.ts";
 import type { Ticket } from "../../message.ts";
 import { isPending, replyTo, type Results } from "../outcome.ts";
 import * as Q from "../queue.ts";

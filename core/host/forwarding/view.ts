@@ -1,7 +1,7 @@
 // Everything that forwarding knows about Raft. The reducers get it with their inputs, so a model can replace Raft by a log.
-import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../entry.ts";
+import { O } from "../../fp_ts.ts";
 import type { Node } from "../../node.ts";
 
 export interface View {

@@ -1,7 +1,7 @@
 // Passes the mode and the owner of a file on to its replacement, so that a backup or another user can still read it.
-import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
+import { O } from "../../../core/fp_ts.ts";
 import { describeFileError } from "../../runtime/input/file_error.ts";
 import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
 

@@ -1,6 +1,6 @@
 // Stores a node's writes in one file. A write is appended to it, unless it has a snapshot and so replaces the file.
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
 import { DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";

@@ -1,9 +1,9 @@
 // What the file storage needs of a file system, and how the real one provides it.
-import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
+import { O } from "../../../core/fp_ts.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
 import { diskError, systemDisk } from "../../runtime/disk/system_disk.ts";
 import { codeOf, isForbidden } from "../../runtime/input/file_error.ts";

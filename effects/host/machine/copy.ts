@@ -1,7 +1,7 @@
 // One copy of a user's machine, on the host's own replica code.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { HostMachine } from "../shell/api.ts";
 import { type Replica, replicaOf } from "../shell/replica.ts";

@@ -1,5 +1,5 @@
 // Words the error of `checkMachine`: where the machine fails, what differs, and the likely cause.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { listInWords } from "../../runtime/words.ts";
 import { logCodec } from "../shell/machine_codecs.ts";

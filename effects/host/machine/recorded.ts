@@ -1,6 +1,6 @@
 // Tries a machine on the snapshots that real nodes have taken, perhaps with an earlier release of it.
-import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { capture } from "./capture.ts";
 import { type Checkpoint, Copy, type Subject } from "./copy.ts";

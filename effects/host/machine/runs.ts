@@ -1,7 +1,7 @@
 // Runs copies of a machine through a history. The first one, the *reference*, leaves a trace of its replies and of its
 // state at *checkpoints*. Each later copy differs from it in one way in which real replicas do, and must match that trace.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
 import { type Checkpoint, Copy, type Subject, UnreadableState } from "./copy.ts";
 import type { Difference } from "./difference.ts";

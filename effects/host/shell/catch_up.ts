@@ -1,7 +1,7 @@
 // What a leader remembers for the decisions in core/host/catch_up.ts. The reducer sends a peer nothing more until it
 // learns the outcome of its snapshot, and only the host can report that (rule 3).
-import * as O from "fp-ts/lib/Option.js";
 import { type NodeId, payloadSize } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import {
   afterProbe,
   afterSnapshot,

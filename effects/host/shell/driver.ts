@@ -1,8 +1,8 @@
 // Steps the reducer, and carries out its effects. A *report* is a message from the host to its own node, such as
 // `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
 // stops the host.
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import { type View, viewOf } from "../../../core/host/forwarding/view.ts";
 import type { Result } from "../../../core/host/outcome.ts";
 import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";

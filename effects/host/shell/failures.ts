@@ -1,5 +1,5 @@
 // How a request ends, and what a failure says to the user.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import type { Doubt, Refusal } from "../../../core/host/forwarding/sender.ts";
 import type { HostFailure } from "./api.ts";
 

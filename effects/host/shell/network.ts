@@ -1,7 +1,7 @@
 // The boundary between a host and the user's network: JSON leaves through `send`, and arrives through `receive`.
-import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import { MAX_TRANSFER_LENGTH, type PartMessage } from "../../../core/host/parts/protocol.ts";
 import { isValidPart } from "../../../core/host/parts/receiver.ts";

@@ -1,5 +1,5 @@
 // The codec of a machine that has none of its own.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import { formatValue } from "../../runtime/options/format_value.ts";
 

@@ -1,11 +1,10 @@
 // What each kind of request does. `yield` waits in a queue of requests.ts, for a later turn. Unlike `await`, it lets no
 // message pass between a check of the node and the step that relies on it.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
 import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
+import { E, O } from "../../../core/fp_ts.ts";
 import { isPending, replyTo } from "../../../core/host/outcome.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";

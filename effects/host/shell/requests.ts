@@ -3,9 +3,8 @@
 // Requests of one kind that are made together form a *batch*, and share one *procedure*. A procedure that cannot
 // continue yields the name of what it waits for, and its batch joins that queue. Batches become ready in the order in
 // which they have joined a queue, so a turn resumes only the first of each, however many are waiting.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { E, O } from "../../../core/fp_ts.ts";
 import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";

@@ -1,5 +1,5 @@
 // Validates the options of `startHost`, and fills in their defaults.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
 import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../../../core/options.ts";
 import { step } from "../../../core/step.ts";

@@ -1,6 +1,6 @@
 // The weight of a host's log, from which core/host/snapshots.ts decides when to take a snapshot and what to compact.
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import { compaction, type Growth, postponement, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

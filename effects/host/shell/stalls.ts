@@ -1,6 +1,6 @@
 // Observes the peers for core/host/stalls.ts, and words its warning.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import { progressOf } from "../../../core/host/catch_up.ts";
 import type { BatchRequest } from "../../../core/host/forwarding/protocol.ts";
 import { NO_STALL, observe, type Stall } from "../../../core/host/stalls.ts";

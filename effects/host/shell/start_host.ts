@@ -10,8 +10,8 @@
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).
 // - forwarding/ carries proposals and reads to the leader, if the option `forward` is on.
-import * as E from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
+import { E } from "../../../core/fp_ts.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";

@@ -3,7 +3,7 @@
 // An *input* is anything that happens to the host from outside. A *turn* handles one input completely and synchronously,
 // so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
 // `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
-import * as O from "fp-ts/lib/Option.js";
+import { O } from "../../../core/fp_ts.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";

@@ -1,7 +1,7 @@
 // The order of writes. The messages of a `Persist` leave only when it and all earlier ones are durable (rule 2). One
 // write is in flight, and all that wait for it become the next one.
-import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import { encodeWrite, type HostStorage } from "../storage/storage.ts";
 

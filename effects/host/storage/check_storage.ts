@@ -1,6 +1,5 @@
 // Tests a user's storage: writes sequences to it, reopens it, and compares what a node would recover with the writes.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
+import { E, O } from "../../../core/fp_ts.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Durable } from "../../../core/start.ts";
 import { after } from "../../runtime/clock/clock.ts";

@@ -1,10 +1,10 @@
 // Seeded sequences of the writes that a host makes. An action is relative to the stored state, so a sequence stays valid
 // when some of its actions are removed.
-import * as O from "fp-ts/lib/Option.js";
 import { NO_CHANGE } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import { type Bytes, EMPTY_PROPOSAL, type Entry, entryAt, type EntryId, proposal } from "../../../core/entry.ts";
+import { O } from "../../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Random } from "../../runtime/random/random.ts";

@@ -1,7 +1,7 @@
 // What `startHost` requires of a storage, and how a node is recovered from one (rule 10 of the contract for hosts).
-import * as E from "fp-ts/lib/Either.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryType, NodeId } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
 import type { Durable } from "../../../core/start.ts";
 import { describeErrors } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";

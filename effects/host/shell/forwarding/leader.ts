@@ -1,7 +1,6 @@
 // Carries out the effects of core/host/forwarding/leader.ts.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { proposal } from "../../../../core/entry.ts";
+import { E, O } from "../../../../core/fp_ts.ts";
 import {
   type LeaderEffect,
   type LeaderInput,

@@ -1,6 +1,6 @@
 // Gives the program's requests to core/host/forwarding/sender.ts, and carries out its effects.
-import * as E from "fp-ts/lib/Either.js";
 import { proposal } from "../../../../core/entry.ts";
+import { E } from "../../../../core/fp_ts.ts";
 import {
   awaitedBatches,
   mayPropose,

@@ -1,5 +1,5 @@
 // Counts wasted commands for core/host/forwarding/overload.ts, and refuses those that it finds late.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../../../core/fp_ts.ts";
 import {
   afterCommand,
   afterRefusal,
