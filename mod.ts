@@ -67,11 +67,11 @@
  *
  * | you write                                         | use                   |
  * | ------------------------------------------------- | --------------------- |
- * | the whole shell, to learn Raft or to control it   | {@linkcode step}      |
- * | a state machine and its network, also in browsers | {@linkcode startHost} |
- * | only a state machine, for servers                 | {@linkcode startNode} |
- * | only a reducer of a small JSON state              | {@linkcode replicate} |
- * | only a job, which one leader must run             | {@linkcode startJob}  |
+ * | all I/O and timers, to learn or control Raft      | {@linkcode step}      |
+ * | a state machine and its network, on any storage   | {@linkcode startHost} |
+ * | only a state machine: no network or disk code     | {@linkcode startNode} |
+ * | only a function that updates a few MB of JSON     | {@linkcode replicate} |
+ * | only a job, such as cron, to run in one process   | {@linkcode startJob}  |
  * | nothing: you have a Redis or HTTP client          | RaftKV, in `/kv`      |
  *
  * [`/effects`](https://jsr.io/@raftfold/raftfold/doc/effects) has examples of `startNode`, `replicate` and `startJob`. In

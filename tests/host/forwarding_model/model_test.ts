@@ -1,4 +1,11 @@
-// Checks the reducers of forwarding in every state of a small model. The tests require a minimum of states, not the
+// Visits every state of the two reducers in core/host/forwarding, around one log with two terms. Any message may be lost,
+// copied or delayed. Each search has one sender, up to three calls, and each of its faults at most once: a restart, a
+// timeout, a refusal, a snapshot, another client's write, a removal, or a leader without the option.
+//
+// The model has its own small shell, and takes Raft's read index as correct. `forwarding_test.ts` and the seeded faults
+// test the real ones.
+//
+// The quick tier visits 10,818 states, and the release tier 938,207 more. The tests require a minimum of states, not the
 // exact number, which a mutant would change even if no property caught it.
 import { assertGreater } from "@std/assert";
 import { releaseTest } from "../../support/tiers.ts";
