@@ -65,14 +65,14 @@
  *
  * ## What do you want to write yourself?
  *
- * | you write                                         | use                   |
- * | ------------------------------------------------- | --------------------- |
- * | all I/O and timers, to learn or control Raft      | {@linkcode step}      |
- * | a state machine and its network, on any storage   | {@linkcode startHost} |
- * | only a state machine: no network or disk code     | {@linkcode startNode} |
- * | only a function that updates a few MB of JSON     | {@linkcode replicate} |
- * | only a job, such as cron, to run in one process   | {@linkcode startJob}  |
- * | nothing: you have a Redis or HTTP client          | RaftKV, in `/kv`      |
+ * | you write                                           | use                   |
+ * | --------------------------------------------------- | --------------------- |
+ * | all I/O and timers, to learn or control Raft        | {@linkcode step}      |
+ * | a state machine and a network, with any log storage | {@linkcode startHost} |
+ * | only a state machine, in memory or a database       | {@linkcode startNode} |
+ * | only a Redux-style reducer, for a few MB of JSON    | {@linkcode replicate} |
+ * | only a job, such as cron, to run in one process     | {@linkcode startJob}  |
+ * | nothing: you have a Redis or HTTP client            | RaftKV, in `/kv`      |
  *
  * [`/effects`](https://jsr.io/@raftfold/raftfold/doc/effects) has examples of `startNode`, `replicate` and `startJob`. In
  * a browser, import `/core` or `/host` instead of the root.
