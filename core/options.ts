@@ -129,8 +129,7 @@ export const DEFAULT_OPTIONS: Required<Options> = {
  *
  * @category Reducer
  */
-export const NODE_OPTIONS: Required<Options> = {
-  ...DEFAULT_OPTIONS,
+export const NODE_OPTIONS: Required<Options> = /* @__PURE__ */ withDefaults({
   checkQuorum: true,
   preVote: true,
   disableProposalForwarding: true,
@@ -143,7 +142,12 @@ export const NODE_OPTIONS: Required<Options> = {
   autoTransfer: true,
   exchangeCommit: true,
   stallProbation: true,
-};
+});
+
+/** A bundler can drop an unused call, but not an unused spread. */
+function withDefaults(settings: Partial<Options>): Required<Options> {
+  return { ...DEFAULT_OPTIONS, ...settings };
+}
 
 /**
  * Merges `settings` with {@linkcode DEFAULT_OPTIONS} and validates the result.

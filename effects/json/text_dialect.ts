@@ -26,25 +26,19 @@ function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   return new t.Type<Option<A>, unknown>(name, is, (value, context) => validate(plain(value), context), encode);
 }
 
-/** Omits a proposal's `size` where it follows from the other fields. */
 export function sizedProposal(full: JsonCodec<Proposal>): JsonCodec<Proposal> {
-  return mapCodec<Proposal, Proposal>(
-    full.name,
-    full,
-    full.is,
-    (value) => E.right(withProposalSize(value)),
-    (value) => {
-      const unsized = { ...value, size: UNKNOWN_SIZE };
-      return withProposalSize(unsized).size === value.size ? unsized : value;
-    },
-  );
+  return sized(full, withProposalSize);
 }
 
-/** The same for an entry. */
 export function sizedEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
-  return mapCodec<Entry, Entry>(full.name, full, full.is, (value) => E.right(withEntrySize(value)), (value) => {
+  return sized(full, withEntrySize);
+}
+
+/** Omits a value's `size` where `withSize` can compute it from the other fields. */
+function sized<A extends Proposal>(full: JsonCodec<A>, withSize: (value: A) => A): JsonCodec<A> {
+  return mapCodec<A, A>(full.name, full, full.is, (value) => E.right(withSize(value)), (value) => {
     const unsized = { ...value, size: UNKNOWN_SIZE };
-    return withEntrySize(unsized).size === value.size ? unsized : value;
+    return withSize(unsized).size === value.size ? unsized : value;
   });
 }
 
