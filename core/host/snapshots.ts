@@ -21,8 +21,6 @@ export interface Growth {
   readonly weight: number;
   /** The size of that snapshot. */
   readonly snapshotBytes: number;
-  /** The weight below which no early snapshot is attempted, because the last attempt was not worth keeping. */
-  readonly postponedUntil: number;
 }
 
 export function weightOf(entry: Entry): number {
@@ -35,19 +33,20 @@ export function weightOf(entry: Entry): number {
  * the log's weight asks for it. The host can do without that one.
  */
 export function snapshotNeed(growth: Growth, every: Option<number>): "None" | "Early" | "Due" {
-  const { entries, postponedUntil, snapshotBytes, weight } = growth;
+  const { entries, snapshotBytes, weight } = growth;
   if (O.isSome(every)) return entries >= every.value ? "Due" : "None";
   if (weight < snapshotBytes) return "None";
   if (entries >= SHORT_LOG.entries) return "Due";
-  return weight >= Math.max(SHORT_LOG.weight, postponedUntil) ? "Early" : "None";
+  return weight >= SHORT_LOG.weight ? "Early" : "None";
 }
 
 /**
- * Returns none if an early snapshot of `bytes` is worth keeping, or else the weight at which to try again. One that does not
- * halve the log saves little, and replaces many small messages by one that the network may refuse.
+ * Whether the whole log, of `weight`, stays in memory after an early snapshot. One that does not halve the log saves little
+ * memory, and would replace many small messages by one that the network may refuse. The storage gets the snapshot anyway,
+ * because its volume may have no room for a longer log.
  */
-export function postponement({ weight }: Growth, bytes: number): Option<number> {
-  return bytes <= weight / 2 ? O.none : O.some(2 * weight);
+export function keepsWholeLog(weight: number, snapshotBytes: number): boolean {
+  return snapshotBytes > weight / 2;
 }
 
 /** The applied entries in memory up to an index, and their weight. */

@@ -34,14 +34,31 @@ landingTest("startHost: large commands cause a snapshot after 32 MiB, unless sna
   assertEquals(await snapshotsFor(33, 1, megabyte, { machine: COUNTER, snapshotEvery: 10_000 }), []);
 });
 
-landingTest("startHost: large commands cause no snapshot that would not halve the log, and few attempts", async () => {
-  let attempts = -1; // the start copies the initial state
-  const stateCodec = {
-    encode: (count: string) => (attempts++, new Uint8Array(Math.min(Number(count), 20) * 2 ** 20 + 1).fill(48)),
-    decode: () => E.right(""),
-  };
-  const snapshots = await snapshotsFor(66, 1, "x".repeat(2 ** 20), { machine: { ...COUNTER, stateCodec } });
-  assertEquals([snapshots.map(({ index }) => index), attempts], [[66], 2]);
+/** A counter whose snapshots have a mebibyte for each command, up to `maxMebibytes`. */
+function largeCounter(maxMebibytes: number): typeof COUNTER {
+  const encode = (count: string) => new Uint8Array(Math.min(Number(count), maxMebibytes) * 2 ** 20 + 1).fill(48);
+  return { ...COUNTER, stateCodec: { encode, decode: () => E.right("") } };
+}
+
+landingTest("startHost: the storage gets a snapshot after 32 MiB, also one that does not halve the log", async () => {
+  const snapshots = await snapshotsFor(66, 1, "x".repeat(2 ** 20), { machine: largeCounter(20) });
+  assertEquals(snapshots.map(({ index }) => index), [33, 65]);
+});
+
+landingTest("startHost: large commands stay in memory for peers while a snapshot would not halve them", async () => {
+  const firstEntries = [];
+  for (
+    const options of [{ machine: largeCounter(40) }, { machine: largeCounter(20) }, {
+      machine: largeCounter(40),
+      snapshotEvery: 32,
+    }]
+  ) {
+    await using host = await soleLeader({ storage: { read: () => [], write() {} }, ...options });
+    for (let i = 0; i < 66; i++) right(await host.propose("x".repeat(2 ** 20)));
+    assertGreater(O.toUndefined(host.node.snapshot)?.index, 63);
+    firstEntries.push(host.node.log.first);
+  }
+  assertEquals(firstEntries, [1, 34, 33]);
 });
 
 landingTest("startHost: the snapshots of a growing state write at most three times its size", async () => {

@@ -1,7 +1,7 @@
 // The weight of a host's log, from which core/host/snapshots.ts decides when to take a snapshot and what to compact.
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
-import { compaction, type Growth, postponement, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
+import { compaction, keepsWholeLog, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Replica } from "./replica.ts";
@@ -10,7 +10,8 @@ import type { Warn } from "./settings.ts";
 export class Snapshots {
   readonly #every: O.Option<number>;
   readonly #warn: Warn;
-  #postponedUntil = 0;
+  /** Whether an early snapshot has failed since the last snapshot. */
+  #hasFailedEarly = false;
   /** The weight of the entries in memory up to the last snapshot. */
   #oldWeight = 0;
   /** The weight of the applied entries after it. */
@@ -28,44 +29,46 @@ export class Snapshots {
   /** A received snapshot has replaced the whole log. */
   restored(): void {
     this.#oldWeight = this.#newWeight = 0;
-    this.#postponedUntil = 0;
+    this.#hasFailedEarly = false;
   }
 
   /** Returns the data of a snapshot, if one should be taken now. */
   saveIfDue(node: Node, replica: Replica): Bytes | null {
-    const growth: Growth = {
-      entries: node.applied - snapshotIndex(node),
-      weight: this.#newWeight,
-      snapshotBytes: O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0,
-      postponedUntil: this.#postponedUntil,
-    };
-    const need = snapshotNeed(growth, this.#every);
-    if (need === "None") return null;
-    return need === "Due" ? replica.save() : this.#saveEarly(growth, replica);
+    const need = this.#need(node);
+    if (need === "Due") return replica.save();
+    return need === "Early" && !this.#hasFailedEarly ? this.#saveEarly(replica) : null;
   }
 
   /** Returns the compaction that follows a new snapshot of `bytes`. `node` does not know that snapshot yet. */
   taken(node: Node, bytes: number, needed: readonly number[]): Compact {
     const old = { index: snapshotIndex(node), weight: this.#oldWeight };
-    const { index, weight } = compaction(node.log, old, needed, bytes);
+    const isKept = this.#need(node) === "Early" && keepsWholeLog(old.weight + this.#newWeight, bytes);
+    const { index, weight } = isKept
+      ? { ...old, index: node.log.snapshot.index }
+      : compaction(node.log, old, needed, bytes);
     this.#oldWeight = weight + this.#newWeight;
     this.#newWeight = 0;
-    this.#postponedUntil = 0;
+    this.#hasFailedEarly = false;
     return { type: "Compact", index };
   }
 
-  #saveEarly(growth: Growth, replica: Replica): Bytes | null {
+  #need(node: Node): ReturnType<typeof snapshotNeed> {
+    return snapshotNeed({
+      entries: node.applied - snapshotIndex(node),
+      weight: this.#newWeight,
+      snapshotBytes: O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0,
+    }, this.#every);
+  }
+
+  #saveEarly(replica: Replica): Bytes | null {
     try {
-      const data = replica.save();
-      const until = postponement(growth, data.length);
-      if (O.isNone(until)) return data;
-      this.#postponedUntil = until.value;
+      return replica.save();
     } catch (error) {
       // A program whose state cannot be saved must keep running until a snapshot is due.
-      this.#postponedUntil = Infinity;
+      this.#hasFailedEarly = true;
       this.#warn(`will stop at its next snapshot. ${error}`);
+      return null;
     }
-    return null;
   }
 }
 
