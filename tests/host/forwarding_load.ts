@@ -17,7 +17,7 @@ export const SMALL_BATCHES: TextOptions = { raft: { maxSizePerMsg: 30, maxInflig
 export function signalAfter(cluster: HostCluster, ms: number): HostRequestOptions {
   const controller = new AbortController();
   cluster.clock.after(ms, () => controller.abort());
-  return { signal: controller.signal, timeoutMs: 60_000 };
+  return { signal: controller.signal };
 }
 
 /** Offers `factor` times the capacity. Returns the shares of the capacity that succeed and are wasted once the queue is full. */

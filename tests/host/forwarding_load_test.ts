@@ -81,6 +81,18 @@ landingTest("forward: patient signals are not shed among short ones, nor for lon
   }
 });
 
+landingTest("forward: a command with its own timeout is not shed for the short signals of others", async () => {
+  await using cluster = await distantCluster(SMALL_BATCHES);
+  for (let i = 0; i < 800; i++) {
+    cluster.host(2).propose("a", signalAfter(cluster, 500));
+    await cluster.clock.advance(2.5);
+  }
+  // The timeout equals the default, but a caller who states one has revealed the deadline.
+  const limits = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const job = Array.from({ length: 200 }, () => cluster.host(2).propose("a", limits));
+  assertEquals((await cluster.until(Promise.all(job))).filter(E.isLeft).length, 0);
+});
+
 landingTest("forward: a lost batch costs a few round trips", async () => {
   const { p90, p99 } = await latencyUnderLoss(times(300, 20));
   assertLess(p90, 300);

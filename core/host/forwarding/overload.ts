@@ -42,13 +42,14 @@ export interface Round {
 export interface Queued {
   readonly age: number;
   readonly timeout: number;
-  readonly hasSignal: boolean;
+  /** Whether its caller has passed a signal and no timeout. Only then is its deadline guessed from other signals. */
+  readonly hasOnlySignal: boolean;
   /** The number of batches that wait behind its own. The last one may still be filling. */
   readonly laterBatches: number;
 }
 
 /** A command that has ended after it was sent. */
-export interface Ended extends Pick<Queued, "age" | "hasSignal"> {
+export interface Ended extends Pick<Queued, "age" | "hasOnlySignal"> {
   readonly outcome: "Succeeded" | "Aborted" | "Timeout";
   readonly ticksInFlight: number;
 }
@@ -65,21 +66,22 @@ export const NEW_ROUND: Round = { timedOut: 0, tooFewTicks: 0, aborted: 0, abort
 
 export function isLate(
   overload: Overload,
-  { age, hasSignal, laterBatches, timeout }: Queued,
+  { age, hasOnlySignal, laterBatches, timeout }: Queued,
   electionTick: number,
 ): boolean {
   const { busyTicks, margin, signalTicks } = overload;
   if (busyTicks >= electionTick && age > Math.ceil(LATE_SHARE * timeout)) return laterBatches > 0;
-  const ticksLeft = Math.min(timeout, hasSignal ? signalTicks : Infinity) - age;
+  const ticksLeft = Math.min(timeout, hasOnlySignal ? signalTicks : Infinity) - age;
   // The margin may be too wide, so a full batch must remain. Otherwise the link would be idle.
   return margin > 0 && ticksLeft < margin && laterBatches > 1;
 }
 
-export function afterCommand(round: Round, { age, hasSignal, outcome, ticksInFlight }: Ended): Round {
+export function afterCommand(round: Round, { age, hasOnlySignal, outcome, ticksInFlight }: Ended): Round {
   switch (outcome) {
     case "Succeeded":
-      return hasSignal ? { ...round, succeededWithSignal: round.succeededWithSignal + 1 } : round;
+      return hasOnlySignal ? { ...round, succeededWithSignal: round.succeededWithSignal + 1 } : round;
     case "Aborted":
+      if (!hasOnlySignal) return round;
       return { ...round, aborted: round.aborted + 1, abortedAge: Math.max(round.abortedAge, age) };
     case "Timeout": {
       // A command that was sent early has failed for another reason, such as an outage.

@@ -6,6 +6,8 @@ import { type Cancel, type Clock, systemClock } from "../../runtime/clock/clock.
 export interface Limits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  /** Whether the caller has passed a signal and no timeout, so that the signal probably stands for a deadline. */
+  readonly hasOnlySignal: boolean;
 }
 
 /** Requests with the same limits that were made together. They share one timer, which costs more than a request. */
@@ -50,8 +52,9 @@ export class Deadline<Request> {
   }
 
   /** A request is entitled to its whole timeout, and a caller may work between two calls. So it joins only within 1 ms. */
-  accepts({ signal, timeoutMs }: Limits): boolean {
-    const hasSameLimits = timeoutMs === this.limits.timeoutMs && signal === this.limits.signal;
+  accepts({ hasOnlySignal, signal, timeoutMs }: Limits): boolean {
+    const hasSameLimits = timeoutMs === this.limits.timeoutMs && signal === this.limits.signal &&
+      hasOnlySignal === this.limits.hasOnlySignal;
     return this.#isOpen && hasSameLimits && Date.now() === this.#startedAt;
   }
 

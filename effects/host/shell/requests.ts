@@ -180,8 +180,9 @@ export class Requests {
     }
   }
 
-  #deadlineFor(options?: HostRequestOptions): Deadline<Request> {
-    const limits: Limits = { signal: options?.signal, timeoutMs: options?.timeoutMs ?? this.#defaultTimeoutMs };
+  #deadlineFor({ signal, timeoutMs }: HostRequestOptions = {}): Deadline<Request> {
+    const hasOnlySignal = signal !== undefined && timeoutMs === undefined;
+    const limits: Limits = { signal, timeoutMs: timeoutMs ?? this.#defaultTimeoutMs, hasOnlySignal };
     if (this.#lastDeadline?.accepts(limits)) return this.#lastDeadline;
     const earlierFailure = this.#host.sendFailure();
     this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {

@@ -31,12 +31,16 @@ export class Shedder {
   }
 
   /** Call when a command that was sent at the tick `sentAt` has ended. */
-  count({ limits, madeAt }: Request, result: Outcome<unknown>, sentAt: number): void {
+  count({ limits: { hasOnlySignal }, madeAt }: Request, result: Outcome<unknown>, sentAt: number): void {
     const outcome = E.isRight(result) ? "Succeeded" : result.left.type;
     if (outcome !== "Succeeded" && outcome !== "Timeout" && outcome !== "Aborted") return;
     const { ticks } = this.#requests;
-    const hasSignal = limits.signal !== undefined;
-    this.#round = afterCommand(this.#round, { outcome, hasSignal, age: ticks - madeAt, ticksInFlight: ticks - sentAt });
+    this.#round = afterCommand(this.#round, {
+      outcome,
+      hasOnlySignal,
+      age: ticks - madeAt,
+      ticksInFlight: ticks - sentAt,
+    });
   }
 
   /** Call before a batch is sent. It replaces the late commands by later ones, and may leave none. */
@@ -59,12 +63,12 @@ export class Shedder {
     return wait === "proposals sendable" ? this.#requests.countWaiting(wait) - 1 : 0;
   }
 
-  #isLate({ batch, limits: { signal, timeoutMs }, madeAt }: Request): boolean {
+  #isLate({ batch, limits: { hasOnlySignal, timeoutMs }, madeAt }: Request): boolean {
     const { raft, tickMs } = this.#settings;
     const queued = {
       age: this.#requests.ticks - madeAt,
       timeout: timeoutMs / tickMs,
-      hasSignal: signal !== undefined,
+      hasOnlySignal,
       laterBatches: this.#countLater(batch),
     };
     return isLate(this.#overload, queued, raft.electionTick);
