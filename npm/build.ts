@@ -75,10 +75,12 @@ function withoutRequire(text: string): string {
   return imports + text.replace(/^.*_createRequire\b.*\n/gm, "").replace(call, "node_$1");
 }
 
-/** The ES modules keep the name of each source file. Hints for tree shaking are useless in a finished command. */
+/** The ES modules keep the name of each source file. Hints for tree shaking are useless in the other formats. */
 function removeBundlerComments(): void {
   for (const path of listFiles("dist/cjs", ".js")) edit(path, (text) => text.replaceAll(/^\/\/ [\w/]+\.js\n/gm, ""));
-  for (const path of listFiles("dist/command", ".js")) edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
+  for (const path of ["dist/cjs", "dist/command"].flatMap((directory) => listFiles(directory, ".js"))) {
+    edit(path, (text) => text.replaceAll("/* @__PURE__ */ ", ""));
+  }
 }
 
 /** Stack traces need the lines and the names, but not the tabs with which Rolldown indents. The reducer keeps them. */
