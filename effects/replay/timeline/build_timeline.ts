@@ -15,6 +15,7 @@ import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timelin
 import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
+import { mayOmitAppends } from "./superseded.ts";
 import { Track } from "./track.ts";
 import { assembleTimeline } from "./packed_timeline.ts";
 import { pipe } from "fp-ts/lib/function.js";
@@ -136,7 +137,18 @@ class TrackBuilder {
           const payloads = this.#segment?.payloads ?? "full";
           const isExact = (this.#segment?.version.minor ?? 0) >= 2;
           const [began, clusterName] = [this.#began, O.toUndefined(this.#segment?.cluster ?? O.none)];
-          this.#track.begin({ run, before, state: node, outbox, began, clusterName, isExact, payloads, place });
+          this.#track.begin({
+            run,
+            before,
+            state: node,
+            outbox,
+            began,
+            clusterName,
+            isExact,
+            mayOmitAppends: mayOmitAppends(source, this.#segment),
+            payloads,
+            place,
+          });
         },
         stepped: (stepped) => this.#track?.add(stepped),
       },

@@ -3,6 +3,8 @@
 // A log has no record of that decision, so such an append is not known to be lost if it never arrives.
 import type { NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import type { NodeRecording } from "../open/read_recordings.ts";
+import type { SegmentRecord } from "../recording/record.ts";
 import { APPEND_KINDS, type Track } from "./track.ts";
 
 const TICK = MESSAGE_TYPES.code("Tick");
@@ -10,9 +12,17 @@ const TICK = MESSAGE_TYPES.code("Tick");
 /** Two appends follow each other at once if no tick is between them, or only one within this time. */
 const MAX_MS_AROUND_TICK = 5;
 
+/**
+ * Only `startHost` omits appends, and it writes raftfold's message logs. Their segments name no program, also after `export`
+ * or `fork`. The recorder of `startNode` names its version.
+ */
+export function mayOmitAppends({ report }: NodeRecording, segment: SegmentRecord | null): boolean {
+  return segment?.program === "" && (report === undefined || report.format === "raftfold");
+}
+
 /** The positions of these appends among the messages that the track has sent. */
 export function* supersededAppends(track: Track): Iterable<number> {
-  for (const { afterLast, first } of track.runs) {
+  for (const { afterLast, first } of track.runs.filter((run) => run.mayOmitAppends)) {
     /** For each peer, the latest append if it is empty. */
     const empty = new Map<NodeId, { readonly sent: number; readonly step: number; readonly ticks: number }>();
     let ticks = 0;

@@ -37,6 +37,8 @@ export interface TrackRun {
   founding?: number | undefined;
   /** Whether each step has its own timestamp (format 1.2 and later). */
   readonly isExact?: boolean;
+  /** Whether the run's host may have omitted empty appends (`superseded.ts`). */
+  readonly mayOmitAppends?: boolean;
   readonly payloads: Payloads;
   /** The file position at which the run starts. */
   readonly place: Place;
