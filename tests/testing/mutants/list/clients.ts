@@ -146,7 +146,9 @@ export const CLIENTS: readonly Mutant[] = [
     area: "shell",
     file: "effects/kv/machine/key_changes.ts",
     find: "return time + lifetime.ms;",
-    replace: "return Math.floor(time + performance.now() * 1_000 % lifetime.ms);",
+    // A counter stands in for the node's clock. With a real clock, the first seed that catches the mutant would vary.
+    replace: "{ const own = globalThis as { ticks?: number }; own.ticks = (own.ticks ?? 0) + 7_919; " +
+      "return time + own.ticks % lifetime.ms; }",
     description: "A key's expiry time depends on the clock of the node that applies the command.",
     detector: NETWORK,
     caughtAt: 1,
