@@ -93,6 +93,22 @@ landingTest("forward: a command with its own timeout is not shed for the short s
   assertEquals((await cluster.until(Promise.all(job))).filter(E.isLeft).length, 0);
 });
 
+landingTest("forward: callers whose deadline no round trip can meet do not get patient commands shed", async () => {
+  for (const limit of ["timeout", "signal"]) {
+    for (const ms of [60, 100, 150]) {
+      await using cluster = await distantCluster(SMALL_BATCHES);
+      const patient = [];
+      for (let i = 0; i < 1_500; i++) {
+        cluster.host(2).propose("a", limit === "signal" ? signalAfter(cluster, ms) : { timeoutMs: ms });
+        for (let n = 0; i % 150 === 0 && n < 30; n++) patient.push(cluster.host(2).propose("a", { timeoutMs: 1_500 }));
+        await cluster.clock.advance(3);
+      }
+      const failures = (await cluster.until(Promise.all(patient))).filter(E.isLeft);
+      assertEquals(failures.length, 0, `beside a ${limit} of ${ms} ms`);
+    }
+  }
+});
+
 landingTest("forward: a lost batch costs a few round trips", async () => {
   const { p90, p99 } = await latencyUnderLoss(times(300, 20));
   assertLess(p90, 300);

@@ -17,7 +17,7 @@ export interface Overload {
   readonly busyTicks: number;
   /** The ticks since a command was wasted or refused. */
   readonly calmTicks: number;
-  /** A command with fewer ticks left is late. Each round with waste adds at least one. */
+  /** A command with fewer ticks left is late. It grows while commands that were sent with that many are wasted. */
   readonly margin: number;
   /** The consecutive rounds in which signals have wasted all their commands. */
   readonly abortedRounds: number;
@@ -29,6 +29,8 @@ export interface Overload {
 
 /** How the commands that were sent have ended during one round. */
 export interface Round {
+  /** The longest time for which a wasted command was in flight. */
+  readonly ticksInFlight: number;
   readonly timedOut: number;
   /** The most ticks that have proved too few for a command that had mostly waited in the queue. */
   readonly tooFewTicks: number;
@@ -62,7 +64,14 @@ export const NO_OVERLOAD: Overload = {
   signalTicks: Infinity,
   signalsSeenAt: 0,
 };
-export const NEW_ROUND: Round = { timedOut: 0, tooFewTicks: 0, aborted: 0, abortedAge: 0, succeededWithSignal: 0 };
+export const NEW_ROUND: Round = {
+  ticksInFlight: 0,
+  timedOut: 0,
+  tooFewTicks: 0,
+  aborted: 0,
+  abortedAge: 0,
+  succeededWithSignal: 0,
+};
 
 export function isLate(
   overload: Overload,
@@ -77,16 +86,17 @@ export function isLate(
 }
 
 export function afterCommand(round: Round, { age, hasOnlySignal, outcome, ticksInFlight }: Ended): Round {
+  const wasted = { ...round, ticksInFlight: Math.max(round.ticksInFlight, ticksInFlight) };
   switch (outcome) {
     case "Succeeded":
       return hasOnlySignal ? { ...round, succeededWithSignal: round.succeededWithSignal + 1 } : round;
     case "Aborted":
       if (!hasOnlySignal) return round;
-      return { ...round, aborted: round.aborted + 1, abortedAge: Math.max(round.abortedAge, age) };
+      return { ...wasted, aborted: round.aborted + 1, abortedAge: Math.max(round.abortedAge, age) };
     case "Timeout": {
       // A command that was sent early has failed for another reason, such as an outage.
       const tooFewTicks = Math.max(round.tooFewTicks, ticksInFlight <= age / 2 ? ticksInFlight : 0);
-      return { ...round, timedOut: round.timedOut + 1, tooFewTicks };
+      return { ...wasted, timedOut: round.timedOut + 1, tooFewTicks };
     }
   }
 }
@@ -99,11 +109,13 @@ export function afterRound(before: Overload, round: Round): Overload {
   const abortedRounds = aborted > 0 && succeededWithSignal === 0 ? before.abortedRounds + 1 : 0;
   // Once their age is known, one round is enough to show that the margin is still too small.
   const doSignalsExpire = abortedRounds >= (before.signalTicks === Infinity ? ABORTED_ROUNDS : 1);
+  // Late commands are sent if the link would otherwise be idle. Their waste does not show that the margin is too small.
+  const widened = round.ticksInFlight < before.margin ? before.margin : before.margin + 1;
   return {
     ...before,
     abortedRounds,
     calmTicks: timedOut + abortedRounds > 0 ? 0 : before.calmTicks,
-    margin: timedOut > 0 || doSignalsExpire ? Math.max(before.margin + 1, 2 * round.tooFewTicks) : before.margin,
+    margin: timedOut > 0 || doSignalsExpire ? Math.max(widened, 2 * round.tooFewTicks) : before.margin,
     ...doSignalsExpire && { signalTicks: abortedAge, signalsSeenAt: before.busyTicks },
   };
 }
