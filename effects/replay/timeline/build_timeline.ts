@@ -145,7 +145,8 @@ class TrackBuilder {
             began,
             clusterName,
             isExact,
-            mayOmitAppends: mayOmitAppends(source, this.#segment),
+            // Without times, as in the runs of a script, nothing shows that one append has followed another at once.
+            mayOmitAppends: isExact && mayOmitAppends(source, this.#segment),
             payloads,
             place,
           });

@@ -1,8 +1,10 @@
 /** A host may omit an empty append that another one follows at once. No report takes that for a loss. */
 import { assertEquals, assertGreater } from "@std/assert";
+import { runsOfScript, scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { type Delivery, MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
+import { timelineOf as timelineOfRuns } from "../stories/chaos.ts";
 import { timelineOf } from "./causes.ts";
 import { claimsAbout } from "./claims.ts";
 import { type Packet, RecordedHosts } from "./recorded_hosts.ts";
@@ -52,4 +54,11 @@ Deno.test("the empty appends between the commands of one caller are not lost", a
 Deno.test("an empty append that no other one follows soon is still lost", async () => {
   const timeline = await timelineOf(0, await sequentialCaller(0, 150));
   assertEquals(deliveriesIn(timeline).filter(({ fate }) => fate === "lost").length, 2 * COMMANDS);
+});
+
+Deno.test("an empty append that a script does not deliver is lost", async () => {
+  const script = scriptOfTimeline(await timelineOf(0, await sequentialCaller(0, 0)));
+  const deliveries = deliveriesIn(await timelineOfRuns(runsOfScript(script)));
+  assertEquals(deliveries.filter(({ isSuperseded }) => isSuperseded), []);
+  assertGreater(deliveries.filter(({ fate }) => fate === "lost").length, COMMANDS);
 });
