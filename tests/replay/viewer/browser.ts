@@ -8,26 +8,30 @@ import { isGranted } from "../../support/permissions.ts";
 import { useCurrentBuild } from "./current_page.ts";
 import { runsLongTests } from "../../support/tiers.ts";
 
-/** The browser's path. Undefined outside long runs, without permissions or without a browser. */
+const USUAL_PATHS = [
+  "/usr/bin/chromium-headless-shell", // opens a page with much less CPU time than the full browser
+  "/usr/bin/chromium",
+  "/usr/bin/chromium-browser",
+  "/usr/bin/google-chrome",
+  "/snap/bin/chromium",
+  "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+  "/Applications/Chromium.app/Contents/MacOS/Chromium",
+];
+
+/** The path of the tests' browser. Undefined outside long runs, without permissions or without a browser. */
 const BROWSER_PATH = runsLongTests && isGranted("read", "write", "run", "env", "net") &&
     Deno.permissions.querySync({ name: "sys" }).state === "granted"
-  ? await find([
-    "/usr/bin/chromium-headless-shell", // opens a page with much less CPU time than the full browser
-    "/usr/bin/chromium",
-    "/usr/bin/chromium-browser",
-    "/usr/bin/google-chrome",
-    "/snap/bin/chromium",
-    "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
-    "/Applications/Chromium.app/Contents/MacOS/Chromium",
-  ])
+  ? await find(USUAL_PATHS)
   : undefined;
 
 /** Starts the browser. */
 export async function launch(): Promise<Browser> {
-  if (BROWSER_PATH === undefined) throw new Error("There is no browser on this machine: install chromium.");
+  // A benchmark belongs to no tier, so nothing has looked for its browser yet.
+  const executablePath = BROWSER_PATH ?? await find(USUAL_PATHS);
+  if (executablePath === undefined) throw new Error("There is no browser on this machine: install chromium.");
   const { chromium } = await import("playwright-core");
   return await chromium.launch({
-    executablePath: BROWSER_PATH,
+    executablePath,
     args: ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
   });
 }
