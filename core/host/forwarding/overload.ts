@@ -86,17 +86,22 @@ export function isLate(
 }
 
 export function afterCommand(round: Round, { age, hasOnlySignal, outcome, ticksInFlight }: Ended): Round {
-  const wasted = { ...round, ticksInFlight: Math.max(round.ticksInFlight, ticksInFlight) };
+  const longest = Math.max(round.ticksInFlight, ticksInFlight);
   switch (outcome) {
     case "Succeeded":
       return hasOnlySignal ? { ...round, succeededWithSignal: round.succeededWithSignal + 1 } : round;
     case "Aborted":
       if (!hasOnlySignal) return round;
-      return { ...wasted, aborted: round.aborted + 1, abortedAge: Math.max(round.abortedAge, age) };
+      return {
+        ...round,
+        ticksInFlight: longest,
+        aborted: round.aborted + 1,
+        abortedAge: Math.max(round.abortedAge, age),
+      };
     case "Timeout": {
       // A command that was sent early has failed for another reason, such as an outage.
       const tooFewTicks = Math.max(round.tooFewTicks, ticksInFlight <= age / 2 ? ticksInFlight : 0);
-      return { ...wasted, timedOut: round.timedOut + 1, tooFewTicks };
+      return { ...round, ticksInFlight: longest, timedOut: round.timedOut + 1, tooFewTicks };
     }
   }
 }
