@@ -16,7 +16,7 @@ import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
-import type { HostLeader, HostMachine, RunningHost, StartHostOptions } from "./api.ts";
+import type { HostLeader, HostMachine, HostOptions, RunningHost, StartHostOptions } from "./api.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "./replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
@@ -53,7 +53,8 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * @category Start here
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
-  options: StartHostOptions<State, Command, Reply>,
+  // With the first alternative, a type that is derived from this parameter does not need the options since 0.13.0.
+  options: HostOptions<State, Command, Reply> | StartHostOptions<State, Command, Reply>,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {

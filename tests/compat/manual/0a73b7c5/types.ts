@@ -71,11 +71,7 @@ export const subclass = (): unknown =>
     override async [Symbol.asyncDispose](): Promise<void> {}
   };
 type AllOptions = Required<host.HostOptions<unknown, unknown, unknown>>;
-export const withAllOptions = (all: AllOptions): Parameters<typeof startHost>[0] => all;
-type DerivedOptions = Parameters<typeof startHost<number, number, string>>[0];
-export interface ExtendedOptions extends DerivedOptions {
-  readonly port: number;
-}
+export const withAllOptions = (all: AllOptions): Required<Parameters<typeof startHost>[0]> => all;
 export const checkOptions: Required<NonNullable<Parameters<typeof host.checkStorage>[1]>> = {
   seed: 1,
   sequences: 2,
