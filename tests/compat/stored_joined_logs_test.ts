@@ -62,6 +62,7 @@ for (
     "0.12.0/verdicts-numbered",
     "0a73b7c5/verdicts-numbered",
     "dc0ae562/verdicts-tests",
+    "396d303d/verdicts-parallel",
   ]
 ) {
   landingTest(

@@ -7,18 +7,20 @@ import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
 import { openFileStorage } from "../../effects/host/file/mod.ts";
 import {
   type HostMachine,
+  type HostOptions,
   type HostStorage,
   type HostWrite,
   memoryHostStorage,
   type RunningHost,
   startHost,
 } from "../../effects/host/mod.ts";
-import { type Codec, seededRandom, SimulatedClock } from "../../mod.ts";
+import { seededRandom, SimulatedClock } from "../../mod.ts";
 import { right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
 import { HostCluster } from "../host/host_cluster.ts";
 import { captureWarnings } from "../host/sole_host.ts";
 import { withStored } from "./archive.ts";
+import { binary } from "./binary_codec.ts";
 
 type List = readonly { readonly index: number; readonly command: unknown }[];
 type Host = RunningHost<List, unknown, null>;
@@ -32,15 +34,6 @@ interface StoredCluster {
 }
 
 const FIRST_VOTERS = [10, 2, 1];
-
-/** JSON after a byte that is invalid in UTF-8, so that a write holds it as Base64. */
-function binary<A>(): Codec<A> {
-  return {
-    encode: (value) => Uint8Array.of(0xff, ...new TextEncoder().encode(JSON.stringify(value))),
-    decode: (bytes) =>
-      bytes[0] === 0xff ? E.right(JSON.parse(new TextDecoder().decode(bytes.subarray(1)))) : E.left("other bytes"),
-  };
-}
 
 const LIST: HostMachine<List, unknown, null> = {
   initial: [],
@@ -68,7 +61,7 @@ class Hosts implements AsyncDisposable {
 
   constructor(readonly machine: string, readonly open: (id: number) => HostStorage | Promise<HostStorage>) {}
 
-  async start(id: number, other: { id?: number; voters?: number[] } = {}): Promise<Host> {
+  async start(id: number, other: Partial<Pick<HostOptions, "id" | "voters" | "send">> = {}): Promise<Host> {
     const storage = await this.open(id);
     const host: Host = await startHost({
       ...{ id, voters: FIRST_VOTERS, machine: MACHINES[this.machine], clock: this.#clock, random: seededRandom(id) },
@@ -197,31 +190,35 @@ interface StoredFiles {
   /** The range of `writes` that each file holds, or null if it is damaged. */
   readonly files: Record<string, readonly [from: number, to: number] | null>;
   readonly writes: readonly HostWrite[];
+  /** A write that appends. */
+  readonly next?: HostWrite;
 }
 
-landingTest(
-  "the files of openFileStorage of dc0ae562 keep their writes, and damaged ones stay unchanged",
-  () =>
-    withStored<StoredFiles>("dc0ae562/lines-checked.tar.br", async (folder, { files, writes }) => {
-      using _ = captureWarnings();
-      for (const [name, range] of Object.entries(files)) {
-        const path = `${folder}/${name}`;
-        const bytes = Deno.readFileSync(path);
-        const storage = await openFileStorage(path, { isNew: false });
-        if (range === null) {
-          await assertRejects(async () => await storage.read(), Error, "is damaged");
-          assertEquals(Deno.readFileSync(path), bytes, name);
-        } else {
-          // That release dropped a whole write without its line break, which was a fault.
-          const expected = writes.slice(range[0], range[1] + Number(name === "torn-line-break"));
-          assertEquals(await storage.read(), expected, name);
-          await storage.write(writes[0]);
-          assertEquals(await storage.read(), [...expected, writes[0]], name);
+for (const archive of ["dc0ae562/lines-checked", "396d303d/lines-tolerated"]) {
+  landingTest(
+    `the files of openFileStorage in ${archive} keep their writes, and damaged ones stay unchanged`,
+    () =>
+      withStored<StoredFiles>(`${archive}.tar.br`, async (folder, { files, writes, next = writes[0] }) => {
+        using _ = captureWarnings();
+        for (const [name, range] of Object.entries(files)) {
+          const path = `${folder}/${name}`;
+          const bytes = Deno.readFileSync(path);
+          const storage = await openFileStorage(path, { isNew: false });
+          if (range === null) {
+            await assertRejects(async () => await storage.read(), Error, "is damaged");
+            assertEquals(Deno.readFileSync(path), bytes, name);
+          } else {
+            // dc0ae562 dropped a whole write without its line break, which was a fault.
+            const expected = writes.slice(range[0], range[1] + Number(name === "torn-line-break"));
+            assertEquals(await storage.read(), expected, name);
+            await storage.write(next);
+            assertEquals(await storage.read(), [...expected, next], name);
+          }
+          storage.close();
         }
-        storage.close();
-      }
-    }),
-);
+      }),
+  );
+}
 
 /** The indexes in a response count from the leader's last entry before the request. */
 interface Exchange {
@@ -258,4 +255,22 @@ landingTest(
         }
       },
     ),
+);
+
+landingTest(
+  "a host answers the parts of 396d303d as that release did, and reaches the same state",
+  () =>
+    withStored<Record<string, unknown>>("396d303d/transfers-received.tar.br", async (folder, stored) => {
+      for (const [machine, expected] of Object.entries(stored)) {
+        await using hosts = new Hosts(machine, () => memoryHostStorage());
+        const sent: { type: string }[] = [];
+        const host = await hosts.start(4, { send: (_, json) => sent.push(json as { type: string }) });
+        for (const json of JSON.parse(Deno.readTextFileSync(`${folder}/${machine}.json`))) {
+          assert(host.receive(json), JSON.stringify(json));
+          await hosts.advance(0);
+        }
+        const responses = sent.filter(({ type }) => type === "PartResponse");
+        assertEquals({ responses, facts: factsOf(host) }, expected, machine);
+      }
+    }),
 );

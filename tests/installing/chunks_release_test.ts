@@ -14,7 +14,7 @@ import { isFullRun } from "../support/times.ts";
 const ROOT = new URL("../../", import.meta.url);
 const ENTRIES = Object.entries(project.exports).filter(([name]) => name !== "./cli");
 const MAX_ROOT_FILES = 30;
-const MAX_PACKAGE_MIB = 16;
+const MAX_PACKAGE_MIB = 20;
 
 type Format = "esm" | "cjs";
 

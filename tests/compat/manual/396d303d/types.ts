@@ -1,0 +1,40 @@
+// The types that 0.14.0 added, as programs write and infer them. This file is only type-checked.
+import type * as raft from "../../../../mod.ts";
+import { memoryHostStorage, startHost, stateMachineOf } from "../../../../mod.ts";
+
+interface Notice {
+  readonly text: string;
+  readonly time?: number;
+}
+
+declare const board: raft.HostMachine<Notice[], Notice, number>;
+type Board = raft.RunningHost<Notice[], Notice, number>;
+const basic = { id: 1, voters: [1], storage: memoryHostStorage(), send(): void {} };
+
+export interface OwnOptions extends raft.StartHostOptions<Notice[], Notice, number> {
+  readonly label: string;
+}
+
+export const startOwn = (options: OwnOptions): Promise<Board> => startHost(options);
+export const startInferred = (): Promise<Board> =>
+  startHost({
+    ...basic,
+    machine: board,
+    maxMessageBytes: 100_000,
+    onStateChange: (notices) => notices.map(({ text }) => text.length),
+    onWarning: (message) => message.length,
+  });
+
+/** Only the callback names the state. */
+export const startWatched = (): Promise<raft.RunningHost<Notice[]>> =>
+  startHost({ ...basic, onStateChange: (notices: Notice[]) => notices.length });
+
+export const whole: raft.StateMachine<Notice, number, null | undefined, Notice[]> = stateMachineOf(board);
+export const queried: raft.StateMachine<Notice, number, number, string[]> = stateMachineOf(board, {
+  query: (notices, from: number) => notices.slice(from).map(({ text }) => text),
+  withTime: (notice, time) => ({ ...notice, time }),
+});
+export const answers: raft.Codec<Notice[]> = stateMachineOf(board).codec.answer;
+export const explicit = stateMachineOf<Notice[], Notice, number, string, boolean>(board, {
+  query: (notices, text) => notices.some((notice) => notice.text === text),
+});
