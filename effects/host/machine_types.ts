@@ -1,0 +1,35 @@
+// The types with which `withTime` adds a field that `apply` requires and `propose` does not. `stateMachineOf` and
+// `checkMachine` share them. Each function keeps one signature, because overloads lose their types in
+// `pipe(machine, stateMachineOf)`.
+import type { Codec } from "../runtime/node/contract/state_machine.ts";
+import type { HostMachine } from "./shell/api.ts";
+
+/**
+ * A `HostMachine` whose `apply` takes a `Command`, and whose `commandCodec` returns a `Decoded`. These may differ only if
+ * `withTime` is one of the `Given` options.
+ *
+ * @internal
+ */
+export interface MachineWithCodec<State, Command, Reply, Decoded, Given>
+  extends Omit<HostMachine<State, Command, Reply>, "commandCodec"> {
+  /** Converts commands for the log. Default: JSON. */
+  readonly commandCodec?:
+    & Codec<Decoded>
+    // This requires nothing, but lets the codec determine `Command` if `apply` has no annotation.
+    & (Pick<Codec<Command>, "decode"> | object)
+    & ("withTime" extends Given ? unknown : Pick<Codec<NotInferred<Command>>, "decode">);
+}
+
+/**
+ * What `propose` takes: the codec's type if that lacks something that `apply` requires, and otherwise that of `apply`.
+ *
+ * @internal
+ */
+export type Proposed<Command, Decoded> = [Decoded] extends [Command] ? Command : Decoded;
+
+/**
+ * The built-in `NoInfer`, which TypeScript before 5.4 lacks.
+ *
+ * @internal
+ */
+export type NotInferred<A> = [A][A extends unknown ? 0 : never];
