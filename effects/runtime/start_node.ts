@@ -60,7 +60,7 @@ import {
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
-import { loadAtStart } from "./backup/first_load.ts";
+import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
 import { isStateOutdated } from "./storage/outdated_state.ts";
 import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
 
@@ -418,14 +418,16 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
     system.restore(durability.records);
     return E.right(durability.index);
   }
-  if (O.isSome(snapshot)) {
-    try {
-      const result = await loadAtStart({ clock, logger, machine, storage, system }, snapshot.value);
-      if (result.type === "Loaded") return E.right(snapshot.value.index);
+  try {
+    const parts = { clock, logger, machine, storage, system };
+    const at = O.toNullable(snapshot) ?? (hasLostRestoredSnapshot(parts) ? await rewriteSnapshot(parts) : null);
+    if (at !== null) {
+      const result = await loadAtStart(parts, at);
+      if (result.type === "Loaded") return E.right(at.index);
       if (result.type === "NoRoom") return E.left(`${reasonOf(result.error).replace(/\.$/, "")}. ${result.message}`);
-    } catch (error) {
-      return E.left(reasonOf(error));
     }
+  } catch (error) {
+    return E.left(reasonOf(error));
   }
   if (log.snapshot.index === 0) return E.right(0);
   return E.left(

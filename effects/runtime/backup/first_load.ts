@@ -1,9 +1,11 @@
 // Loads the snapshot at a node's start. Its file may be the last copy of the data, so it normally stays beside the loaded
 // state. A restored node has a second copy for as long as its backup exists, and then does not need room for both.
+// If it is killed after it has deleted the file, its next start writes the file again from that backup.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { basename, dirname } from "node:path";
 import { missingRoom } from "../../../core/disk/snapshots.ts";
+import type { EntryId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Clock } from "../clock/clock.ts";
 import { systemDisk } from "../disk/system_disk.ts";
@@ -12,10 +14,12 @@ import { discardOf, diskOf } from "../node/contract/disk_reserve.ts";
 import { type LoadParts, type LoadResult, loadSnapshot, storedBytes } from "../node/replica/load_snapshot.ts";
 import { loadMetadata } from "../node/state/metadata.ts";
 import { mayRead, mayWrite } from "../platform/permissions.ts";
-import { reasonOf } from "../problem.ts";
+import { Problem, reasonOf } from "../problem.ts";
 import type { OpenStorage } from "../storage/storage.ts";
 import { type Backup, openBackup } from "./backup_file.ts";
 import { fingerprint, INDEX_GAP, writeSnapshot } from "./restore.ts";
+
+const UNUSABLE = "which is missing, inaccessible, changed or damaged";
 
 type Parts<Command, Reply, Query, Answer> = LoadParts<Command, Reply, Query, Answer> & {
   readonly clock: Clock;
@@ -34,6 +38,32 @@ export function loadAtStart<Command, Reply, Query, Answer>(
   return mayUseBackup ? loadRestored(parts, snapshot, backupPath) : loadSnapshot(parts, snapshot);
 }
 
+/** For a node without a snapshot and a state: whether it was restored, and has stored no entry since. */
+export function hasLostRestoredSnapshot({ storage: { found } }: { readonly storage: OpenStorage }): boolean {
+  const { backupPath, lineage } = loadMetadata(found);
+  return backupPath !== undefined && found.log.last.term < lineage.epoch;
+}
+
+/** Writes the snapshot of such a node again from its backup. */
+export async function rewriteSnapshot(
+  { clock, storage }: { readonly clock: Clock; readonly storage: OpenStorage },
+): Promise<Snapshot> {
+  const { identity, log } = storage.found;
+  const { backupPath = "" } = loadMetadata(storage.found);
+  const backup = await openOrigin(backupPath, storage, log.snapshot, clock);
+  try {
+    if (backup !== null && O.isSome(identity)) {
+      return (await writeSnapshot(storage, backup, identity.value.members)).snapshot;
+    }
+  } finally {
+    backup?.close();
+  }
+  throw new Problem(
+    `Cannot start: this node has not finished its first load after a restore, and needs its backup ${backupPath}, ` +
+      `${UNUSABLE}. Put it back, or restore the backup again into an empty directory.`,
+  );
+}
+
 /** A load that keeps the file survives a crash, so it is tried first, unless it is hopeless. */
 async function loadRestored<Command, Reply, Query, Answer>(
   parts: Parts<Command, Reply, Query, Answer>,
@@ -48,26 +78,23 @@ async function loadRestored<Command, Reply, Query, Answer>(
   const backup = await openOrigin(path, storage, snapshot, clock);
   if (backup === null) {
     const kept = first ?? await loadSnapshot(parts, snapshot);
-    const hint = `It needs less if it can open its backup ${path}, which is missing, inaccessible, changed or damaged.`;
+    const hint = `It needs less if it can open its backup ${path}, ${UNUSABLE}.`;
     return kept.type === "NoRoom" ? { ...kept, message: `${kept.message} ${hint}` } : kept;
   }
 
-  const advice = `empty the data directory, and restore ${path} again`;
   logger.log(
     "warn",
-    `To save space, the restored snapshot is deleted as it is loaded. If the node is stopped meanwhile, ${advice}`,
+    `To save space, the restored snapshot is deleted as it is loaded. Keep ${path} until the node runs`,
   );
   let result: LoadResult | undefined;
   try {
-    result = await loadSnapshot(parts, snapshot, { hasBackup: true, hasFailedBefore: true });
-    // Otherwise a start before the first tick would find the log without its snapshot, and call it corrupt.
-    const durable = result.type === "Loaded" ? await machine.durability?.sync() ?? 0 : 0;
-    if (durable >= snapshot.index) await storage.dropSnapshots?.(snapshot.index);
+    result = await loadAndDelete(parts, snapshot);
+    if (result.type === "Loaded") await machine.durability?.sync(); // the operator may delete the backup after the start
     return result;
   } finally {
     if (result?.type !== "Loaded" && O.isSome(storage.found.identity)) {
       await writeSnapshot(storage, backup, storage.found.identity.value.members).catch((error) =>
-        logger.log("error", `The snapshot cannot be written back. To start the node, ${advice}`, {
+        logger.log("error", `The snapshot cannot be written back. The next start needs ${path}`, {
           error: reasonOf(error),
         })
       );
@@ -76,11 +103,24 @@ async function loadRestored<Command, Reply, Query, Answer>(
   }
 }
 
+async function loadAndDelete<Command, Reply, Query, Answer>(
+  parts: Parts<Command, Reply, Query, Answer>,
+  snapshot: Snapshot,
+): Promise<LoadResult> {
+  const { storage } = parts;
+  // The load takes the file at once. The log must then stop naming it, or the next start would call the directory corrupt.
+  const loading = loadSnapshot(parts, snapshot, { hasBackup: true, hasFailedBefore: true });
+  const dropping = storage.takeSnapshot && storage.dropSnapshots?.(snapshot.index);
+  await Promise.allSettled([loading, dropping]);
+  await dropping;
+  return await loading;
+}
+
 /** Opens the backup at `path`, if it is intact and `snapshot` was restored from it. */
 async function openOrigin(
   path: string,
   storage: OpenStorage,
-  snapshot: Snapshot,
+  snapshot: EntryId,
   clock: Clock,
 ): Promise<Backup | null> {
   const isFile = mayRead(path) && mayWrite(path) && O.toNullable(O.tryCatch(() => fs.statSync(path).isFile()));
