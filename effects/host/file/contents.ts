@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import type { DiskFile } from "../../runtime/disk/disk.ts";
 import { decodeLine, MAX_LINE_BYTES, NEWLINE, trimLine } from "./lines.ts";
 import { containsWrite, isTornAppend, leadingWrite } from "./torn_line.ts";
+import type { WriteTrace } from "./write_trace.ts";
 
 const READ_CHUNK_BYTES = 2 ** 20;
 
@@ -17,13 +18,16 @@ export interface Contents {
 }
 
 /** Reads all lines, one at a time, so that the file may be longer than a string. Throws if it is damaged. */
-export function readContents(file: DiskFile, path: string): Contents {
+export function readContents(file: DiskFile, path: string, trace: WriteTrace): Contents {
   const size = file.size();
   const writes: unknown[] = [];
   let end = 0;
   let lineNumber = 1;
-  const damaged = (problem: string, intactBytes: number): Error =>
-    new Error(`${path} is damaged: ${problem}. ${adviceFor(intactBytes, size)}`);
+  const damaged = (problem: string, intactBytes: number): Error => {
+    // The advice for a sole voter then leaves a blank file, which the next start must accept.
+    if (writes.length === 0 && intactBytes > 0 && intactBytes === end) trace.clear();
+    return new Error(`${path} is damaged: ${problem}. ${adviceFor(intactBytes, size)}`);
+  };
 
   for (const { line, next } of linesOf(file)) {
     if (line === null) throw damaged(`line ${lineNumber} is too long`, end);
@@ -52,7 +56,16 @@ export function readContents(file: DiskFile, path: string): Contents {
   }
   if (containsWrite(rest)) throw damaged(`line ${lineNumber} has other bytes before a write`, end);
   if (end === 0) throw damaged("it has no complete line", 0);
+  if (trace.isSet && writes.length === 0 && trimLine(rest).length === 0) throw emptied(path);
   return { writes, end, missingBreaks, warning: rest.includes(0) ? describeZeros(path, lineNumber, size - end) : null };
+}
+
+function emptied(path: string): Error {
+  return new Error(
+    `${path} was emptied after it had stored writes, so this node has forgotten its votes and data. ` +
+      "Replace this node by one with a new id. Only a sole voter may instead use a backup of the file, " +
+      "or start without its data: delete the file, and pass isNew.",
+  );
 }
 
 function adviceFor(intactBytes: number, size: number): string {

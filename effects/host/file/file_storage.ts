@@ -3,6 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
 import { DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
+import type { OpenLock } from "../../runtime/platform/lock_file.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
 import { refuse } from "../validate.ts";
@@ -10,6 +11,7 @@ import { readContents } from "./contents.ts";
 import { encodeLine, LINE_BREAK } from "./lines.ts";
 import type { Location } from "./location.ts";
 import { PathGuard } from "./path_guard.ts";
+import { WriteTrace } from "./write_trace.ts";
 
 /** Copying to the page cache blocks the event loop, so a long line is written in parts, with an fsync after each. */
 const MAX_PART_BYTES = 8 * 2 ** 20;
@@ -42,10 +44,11 @@ function checkExistence({ disk, name, path }: Location, isNew: boolean): void {
 }
 
 /** The lock file is never deleted, because two processes could then lock different files of that name. */
-function lock({ disk, name, path }: Location): () => void {
+function lock(location: Location): OpenLock {
+  const { path } = location;
   try {
-    const unlock = disk.lock(`${name}.lock`);
-    if (O.isSome(unlock)) return unlock.value;
+    const held = location.lock();
+    if (O.isSome(held)) return held.value;
   } catch (cause) {
     throw isNotFound(cause) ? new Error(`The directory of ${path} is missing. Create it first.`, { cause }) : cause;
   }
@@ -69,6 +72,7 @@ class StorageFile {
   readonly #unlock: () => void;
   readonly #warn: (message: string) => void;
   readonly #guard: PathGuard;
+  readonly #trace: WriteTrace;
   #state: "idle" | keyof typeof REFUSALS = "idle";
   #file: DiskFile | null = null;
   /** `PATH.new`, while a snapshot is being written. */
@@ -76,14 +80,16 @@ class StorageFile {
   /** The offset of the next line. It is unknown until the file has been read. */
   #end: number | null = null;
 
-  constructor(location: Location, unlock: () => void, warn: (message: string) => void) {
+  constructor(location: Location, lock: OpenLock, warn: (message: string) => void) {
     this.#location = location;
-    this.#unlock = unlock;
+    this.#unlock = lock.release;
+    this.#trace = new WriteTrace(lock.file);
     this.#warn = warn;
     this.#guard = new PathGuard(location);
   }
 
   create(): Promise<void> {
+    this.#trace.clear();
     return this.#perform(() => this.#replace(LINE_BREAK));
   }
 
@@ -92,9 +98,10 @@ class StorageFile {
   }
 
   write(write: HostWrite): Promise<void> {
-    return this.#perform(() => {
+    return this.#perform(async () => {
       if (!isObject(write) || write.snapshot === undefined) refuse("A write", "a HostWrite", write);
-      return write.snapshot === null ? this.#append(encodeLine(write)) : this.#replace(encodeLine(write));
+      await (write.snapshot === null ? this.#append(encodeLine(write)) : this.#replace(encodeLine(write)));
+      this.#setTrace();
     });
   }
 
@@ -124,15 +131,21 @@ class StorageFile {
 
   async #recover(): Promise<{ readonly writes: readonly unknown[]; readonly end: number }> {
     const file = this.#openFile();
-    const { end, missingBreaks, warning, writes } = readContents(file, this.#location.path);
+    const { end, missingBreaks, warning, writes } = readContents(file, this.#location.path, this.#trace);
     if (warning !== null) this.#warn(warning);
     for (const at of missingBreaks) file.write(LINE_BREAK, at);
     if (file.size() > end) file.truncate(end);
     // A killed process may have left its last write or rename in the page cache, and the node is about to rely on it.
     await file.sync();
     await this.#disk.syncFolder("");
+    if (writes.length > 0) this.#setTrace();
     this.#end = end;
     return { writes, end };
+  }
+
+  #setTrace(): void {
+    this.#checkOpen(); // after `close`, the lock's descriptor may belong to another file
+    this.#trace.set();
   }
 
   async #append(line: Bytes): Promise<void> {
@@ -192,7 +205,9 @@ class StorageFile {
     try {
       this.#disk.rename(temporary, name);
     } catch (error) {
-      const remedy = `A snapshot must replace ${path}. If that file is mounted by itself, mount its directory instead.`;
+      const remedy =
+        `A snapshot must replace ${path}. If that file is mounted by itself, mount its directory instead. ` +
+        "On Windows or an SMB share, close every program that has it open, and start the node again.";
       throw withRemedy(error, "Failed", remedy);
     }
   }

@@ -1,12 +1,16 @@
 // What the file storage needs of a file system, and how the real one provides it.
+import type { Option } from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
 import { O } from "../../../core/fp_ts.ts";
-import type { Disk } from "../../runtime/disk/disk.ts";
-import { diskError, systemDisk } from "../../runtime/disk/system_disk.ts";
-import { codeOf, isForbidden } from "../../runtime/input/file_error.ts";
+import { type Disk, DiskError } from "../../runtime/disk/disk.ts";
+import { pinDirectory } from "../../runtime/disk/pinned_directory.ts";
+import { diskError, systemDisk, systemLock } from "../../runtime/disk/system_disk.ts";
+import { codeOf, describeFileError, isForbidden } from "../../runtime/input/file_error.ts";
+import { renameFile } from "../../runtime/platform/fsync.ts";
+import type { OpenLock } from "../../runtime/platform/lock_file.ts";
 import { mayRead } from "../../runtime/platform/permissions.ts";
 import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
 import { copyAccess } from "./access.ts";
@@ -16,7 +20,7 @@ const MAX_LINKS = 40;
 
 export interface Place {
   /** The file's directory. */
-  readonly disk: Pick<Disk, "open" | "rename" | "remove" | "lock"> & { syncFolder(folder: ""): void | Promise<void> };
+  readonly disk: Pick<Disk, "open" | "rename" | "remove"> & { syncFolder(folder: ""): void | Promise<void> };
   readonly name: string;
 }
 
@@ -30,6 +34,8 @@ export interface FoundFile {
 export interface Location extends Place {
   /** The file as the user has named it, for errors. */
   readonly path: string;
+  /** Locks `PATH.lock`. Returns none if that lock is held. */
+  readonly lock: () => Option<OpenLock>;
   /** Finds the file that a start would open now. */
   readonly find: () => FoundFile | "missing" | "forbidden";
   /** Gives another file of the directory the mode and owner of this one. Returns why the mode differs, or null. */
@@ -44,17 +50,39 @@ export function systemLocation(path: string): Location {
   // A deploy may delete a link for a moment, or with an old release, or rename the working directory. That loses no data,
   // so each later path counts while the earlier ones lead nowhere.
   const paths = [...new Set([given, target, real, path])].filter((one) => one === target || mayRead(one));
+  const directory = pinDirectory(dirname(target), [dirname(path)]);
+  const name = basename(target);
   return {
-    ...placeOf(target),
+    ...placeIn(directory, name),
     path,
+    lock: () => systemLock(`${directory()}/${name}.lock`),
     find: () => findFirst(paths),
-    copyAccess: (name) => copyAccess(target, join(dirname(target), name)),
+    copyAccess: (other) => copyAccess(join(directory(), name), join(directory(), other)),
   };
 }
 
 function placeOf(path: string): Place {
-  const directory = dirname(path);
-  return { disk: { ...systemDisk(directory), syncFolder: () => syncDirectory(directory) }, name: basename(path) };
+  return placeIn(() => dirname(path), basename(path));
+}
+
+function placeIn(directory: () => string, name: string): Place {
+  const disk: Place["disk"] = {
+    open: (file, options) => systemDisk(directory()).open(file, options),
+    remove: (file) => systemDisk(directory()).remove(file),
+    rename: (from, to) => replaceFile(`${directory()}/${from}`, `${directory()}/${to}`),
+    syncFolder: () => syncDirectory(directory()),
+  };
+  return { disk, name };
+}
+
+function replaceFile(from: string, to: string): void {
+  try {
+    renameFile(from, to);
+  } catch (error) {
+    // This process has just created `from` in the same directory, so advice about its user would mislead.
+    if (codeOf(error) === "EACCES") throw new DiskError("Failed", from, `${describeFileError(error)} (${from})`);
+    throw diskError(from, error);
+  }
 }
 
 function findFirst(paths: readonly string[]): ReturnType<Location["find"]> {

@@ -9,10 +9,11 @@ import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "../inp
 import { NO_SPACE, spaceLimitOf } from "../input/no_space.ts";
 import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
-import { lockFile } from "../platform/lock_file.ts";
+import { type OpenLock, openLock } from "../platform/lock_file.ts";
 import { mayRead } from "../platform/permissions.ts";
+import { LockedDirectories } from "./locked_directories.ts";
 import { SYSTEM_PATHS } from "./system_paths.ts";
-import { IS_UNLINKED, namesOf } from "./unlinked.ts";
+import { IS_UNLINKED } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
@@ -25,18 +26,20 @@ const OWNER_FILE = 0o600;
  * @category Custom components
  */
 export function systemDisk(root: string): Disk {
-  const at = (path: string): string => path === "" ? root : `${root}/${path}`;
+  const locked = new LockedDirectories();
+  const given = (path: string): string => path === "" ? root : `${root}/${path}`;
+  const at = (path: string): string => locked.find(given(path));
   return {
     makeFolder: (folder) => attempt(at(folder), makeFolder),
     list: (folder) => attempt(at(folder), names),
     open(path, options) {
       const flags = fs.constants.O_RDWR | (options?.create ? fs.constants.O_CREAT : 0);
-      return attempt(at(path), (path) => new SystemFile(path, flags));
+      return attempt(at(path), (found) => new SystemFile(found, flags, locked.namesOf(given(path))));
     },
     rename: (from, to) => attempt(at(from), (from) => renameFile(from, at(to))),
     remove: (path) => attempt(at(path), fs.unlinkSync),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
-    lock: (path) => attempt(at(path), lock),
+    lock: (path) => O.map(({ release }: OpenLock) => locked.add(dirname(given(path)), release))(systemLock(at(path))),
     space: (folder) => volumeSpace(at(folder)),
   };
 }
@@ -49,13 +52,16 @@ export function systemDisk(root: string): Disk {
 export const denoDisk: (root: string) => Disk = systemDisk;
 
 /** A storage holds its lock for as long as it may open files, so the reserve of descriptors lasts as long. */
-function lock(path: string): Option<() => void> {
-  const unlock = lockFile(path, OWNER_FILE);
-  if (O.isNone(unlock)) return unlock;
-  const release = holdSpareFiles(dirname(path));
-  return O.some(() => {
-    release();
-    unlock.value();
+export function systemLock(path: string): Option<OpenLock> {
+  const lock = attempt(path, () => openLock(path, OWNER_FILE));
+  if (O.isNone(lock)) return lock;
+  const releaseSpares = holdSpareFiles(dirname(path));
+  return O.some({
+    file: lock.value.file,
+    release(): void {
+      releaseSpares();
+      lock.value.release();
+    },
   });
 }
 
@@ -70,11 +76,12 @@ class SystemFile implements DiskFile {
    */
   #syncFile: number;
   readonly #path: string;
-  readonly #names: readonly string[];
+  /** Returns the paths at which the next start would look for this file. */
+  readonly #names: () => readonly string[];
 
-  constructor(path: string, flags: number) {
+  constructor(path: string, flags: number, names: () => readonly string[]) {
     this.#path = path;
-    this.#names = namesOf(path);
+    this.#names = names;
     SYSTEM_PATHS.set(this, resolve(path));
     this.#file = fs.openSync(path, flags, OWNER_FILE);
     try {
@@ -123,7 +130,7 @@ class SystemFile implements DiskFile {
   }
 
   [IS_UNLINKED](): boolean {
-    return this.#names.every((name) => this.#isGoneFrom(name));
+    return this.#names().every((name) => this.#isGoneFrom(name));
   }
 
   // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.

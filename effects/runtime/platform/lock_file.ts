@@ -12,8 +12,24 @@ import { isInstance } from "../realm.ts";
 import { promptsToRead } from "./permissions.ts";
 import { FlockFailure, isOutOfFiles, isReadShortage } from "./shortage.ts";
 
-/** The unlock function, or none if the lock is already held. */
-type Lock = Option<() => void>;
+/** Access to a lock file through the descriptor that holds the lock. On Windows and SMB, no other descriptor has any. */
+export interface LockedFile {
+  /** Returns up to `length` bytes from the start. */
+  read(length: number): Uint8Array;
+  /** Writes at the start. */
+  write(bytes: Uint8Array): void;
+  /** Durably empties the file. */
+  clear(): void;
+}
+
+export interface OpenLock {
+  readonly release: () => void;
+  /** Absent in a worker thread of Bun, which hides the descriptor. It must not be used after `release`. */
+  readonly file?: LockedFile;
+}
+
+/** None if the lock is already held. */
+type Lock = Option<OpenLock>;
 
 /** Open flags that `node:fs` passes through but does not export. */
 const O_EXLOCK = 0x20;
@@ -38,9 +54,8 @@ const FLOCK_IS_MISSING: readonly unknown[] = [
 /** The kernel locks that a holder may have. Two processes that share one exclude each other, even across containers. */
 export type KernelLock = "native" | "sqlite";
 
-export interface HeldLock {
+export interface HeldLock extends OpenLock {
   readonly kinds: readonly KernelLock[];
-  readonly release: () => void;
 }
 
 const WARNINGS = new Set<string>();
@@ -51,10 +66,15 @@ function warnOnce(text: string): void {
   WARNINGS.add(text);
 }
 
-/** Locks the file at `path`, creating it with permissions `mode`. Only tests pass `isDeno`. */
-export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
+/** Locks the file at `path`, creating it with permissions `mode`, and returns the unlock function. Only tests pass `isDeno`. */
+export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Option<() => void> {
+  return O.map(({ release }: OpenLock) => release)(openLock(path, mode, isDeno));
+}
+
+/** Like `lockFile`, but also returns the file. */
+export function openLock(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
   try {
-    return O.map(({ release }: HeldLock) => release)(acquireLock(path, mode, isDeno));
+    return acquireLock(path, mode, isDeno);
   } catch (error) {
     if (!(error instanceof FlockFailure)) throw error;
     warnOnce(`The lock ${path} counts as held, because ${error.message}.`);
@@ -62,11 +82,11 @@ export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO):
   }
 }
 
-/** Like `lockFile`, but also returns which locks it took, and throws a `FlockFailure`. */
+/** Like `openLock`, but also returns which locks it took, and throws a `FlockFailure`. */
 export function acquireLock(path: string, mode: number, isDeno: boolean = IS_DENO): Option<HeldLock> {
   const native = isDeno ? lockInDeno(path, mode) : lockInNode(path, mode);
   if (native !== null && O.isNone(native)) return native;
-  const unlock = native === null ? closer(fs.openSync(path, CREATE, mode)) : native.value;
+  const { file, release: unlock } = native === null ? heldBy(fs.openSync(path, CREATE, mode)) : native.value;
   let fallback: Option<HeldLock> = O.none;
   try {
     // The fallback and the native lock do not exclude each other, so a directory that has used the fallback needs both.
@@ -76,6 +96,7 @@ export function acquireLock(path: string, mode: number, isDeno: boolean = IS_DEN
   }
   return O.map(({ kinds, release }: HeldLock): HeldLock => ({
     kinds: native === null ? kinds : ["native", ...kinds],
+    file,
     release(): void {
       release();
       unlock();
@@ -113,7 +134,42 @@ function lockInDeno(path: string, mode: number): Lock {
   } finally {
     if (!locked) file.close();
   }
-  return locked ? O.some(releaser(() => file.unlockSync(), () => file.close())) : O.none;
+  if (!locked) return O.none;
+  return O.some({ release: releaser(() => file.unlockSync(), () => file.close()), file: lockedInDeno(file) });
+}
+
+function lockedInDeno(file: Deno.FsFile): LockedFile {
+  return {
+    read(length): Uint8Array {
+      const bytes = new Uint8Array(length);
+      file.seekSync(0, Deno.SeekMode.Start);
+      return bytes.subarray(0, file.readSync(bytes) ?? 0);
+    },
+    write(bytes): void {
+      file.seekSync(0, Deno.SeekMode.Start);
+      file.writeSync(bytes);
+    },
+    clear(): void {
+      file.truncateSync(0);
+      file.syncSync();
+    },
+  };
+}
+
+/** A lock that lasts until the descriptor is closed. */
+function heldBy(descriptor: number): OpenLock {
+  const file: LockedFile = {
+    read(length): Uint8Array {
+      const bytes = new Uint8Array(length);
+      return bytes.subarray(0, fs.readSync(descriptor, bytes, 0, length, 0));
+    },
+    write: (bytes) => void fs.writeSync(descriptor, bytes, 0, bytes.length, 0),
+    clear(): void {
+      fs.ftruncateSync(descriptor, 0);
+      fs.fsyncSync(descriptor);
+    },
+  };
+  return { release: closer(descriptor), file };
 }
 
 /**
@@ -137,14 +193,14 @@ function lockInNode(path: string, mode: number): Lock | null {
   // A runtime may silently drop the flag, so check that a second attempt fails.
   const second = tryOpen(path, flags, mode);
   if (O.isNone(second)) return lock;
-  second.value();
-  lock.value();
+  second.value.release();
+  lock.value.release();
   return null;
 }
 
 function tryOpen(path: string, flags: number, mode: number): Lock {
   try {
-    return O.some(closer(fs.openSync(path, flags, mode)));
+    return O.some(heldBy(fs.openSync(path, flags, mode)));
   } catch (error) {
     if (codeOf(error) === "EAGAIN" || codeOf(error) === "EBUSY") return O.none;
     throw error;
@@ -159,9 +215,9 @@ function lockWithFlock(path: string, mode: number): Lock | null {
   try {
     const result = runFlock(["-n", "0"], file);
     if (result !== "locked") return result === "held" ? O.none : null;
-    const unlock = ownedByThread(file);
+    const lock = ownedByThread(file);
     isLocked = true;
-    return O.some(unlock);
+    return O.some(lock);
   } catch (error) {
     if (mayFallBack && error instanceof FlockFailure && !isOutOfFiles(error.cause)) return null;
     throw error;
@@ -182,10 +238,15 @@ function runFlock(args: readonly string[], file: number): "locked" | "held" | "m
  * Bun leaves the descriptors of an ended worker thread open, so its locks would stay. It does close the duplicate that a
  * writer makes. That duplicate is undocumented, so it replaces the original only if `/proc` shows it.
  */
-function ownedByThread(file: number): () => void {
+function ownedByThread(file: number): OpenLock {
   const bun = Reflect.get(globalThis, "Bun");
   const path = bun?.isMainThread === false ? inspect(() => fs.readlinkSync(`/proc/self/fd/${file}`)) : undefined;
-  if (path === undefined) return releaser(() => runFlock(["-u", "0"], file), closer(file));
+  if (path === undefined) {
+    return {
+      ...heldBy(file),
+      release: releaser(() => runFlock(["-u", "0"], file), closer(file)),
+    };
+  }
   const writer = bun.file(file).writer();
   const holdsLock = (link: string): boolean =>
     inspect(() => fs.readFileSync(link.replace("/fd/", "/fdinfo/"), "utf8").includes("FLOCK")) ?? false;
@@ -197,9 +258,11 @@ function ownedByThread(file: number): () => void {
     throw error;
   }
   if (isDuplicated) fs.closeSync(file);
-  return () => {
-    writer.end();
-    if (!isDuplicated) fs.closeSync(file);
+  return {
+    release(): void {
+      writer.end();
+      if (!isDuplicated) fs.closeSync(file);
+    },
   };
 }
 

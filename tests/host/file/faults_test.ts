@@ -25,7 +25,8 @@ const WRITES = [
 function locationOn(disk: Disk): Location {
   const place = { disk, name: NAME };
   const find: Location["find"] = () => ({ id: "", size: disk.open(NAME).size(), place: () => place });
-  return { ...place, path: NAME, find, copyAccess: () => null };
+  const lock: Location["lock"] = () => O.map((release: () => void) => ({ release }))(disk.lock(`${NAME}.lock`));
+  return { ...place, path: NAME, find, lock, copyAccess: () => null };
 }
 
 function open(disk: Disk, isNew = false): Promise<HostStorage> {

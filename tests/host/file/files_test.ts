@@ -1,6 +1,16 @@
 // `openFileStorage` on real files, also together with the copies of the example's former storage.
-import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
-import { appendFileSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
+import fs, {
+  appendFileSync,
+  chmodSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { crc32 } from "node:zlib";
 import { openFileStorage } from "../../../effects/host/file/mod.ts";
 import { type HostStorage, type HostWrite, startHost } from "../../../effects/host/mod.ts";
@@ -124,4 +134,67 @@ test("the warning about dropped zeros reaches the host's onWarning, also through
   const storage = { ...await openFileStorage(path, { isNew: false }) };
   await using _ = await startHost({ id: 1, voters: [1], storage, send() {}, onWarning: (text) => warnings.push(text) });
   assertMatch(warnings.join(), /Dropped the last 511 bytes/);
+});
+
+test("a snapshot succeeds after a link to the directory was deleted", async () => {
+  if (Deno.build.os === "windows") return; // creating a link needs a privilege there
+  const [volume, release] = [tempDirectory(), tempDirectory()];
+  symlinkSync(volume, `${release}/data`);
+  const storage = await openFileStorage(`${release}/data/node`, { isNew: true });
+  chmodSync(`${volume}/node`, 0o640);
+  unlinkSync(`${release}/data`);
+  for (const write of [snapshot(1, "state"), vote(2)]) await storage.write(write);
+  storage.close();
+  assertEquals(await reopen(`${volume}/node`), [snapshot(1, "state"), vote(2)]);
+  assertEquals(statSync(`${volume}/node`).mode & 0o777, 0o640);
+});
+
+test("a file that was emptied after a write is refused, until the node is created anew", async () => {
+  for (const [write, blank] of [[vote(1), "\n"], [snapshot(1, "state"), "\r\n"], [vote(1), "\ufeff\n \n "]] as const) {
+    const path = await newFile();
+    assertEquals(await reopen(path, [write]), []);
+    writeFileSync(path, blank);
+    for (let starts = 0; starts < 2; starts++) await assertRejects(() => reopen(path), Error, `${path} was emptied`);
+    assertEquals(readFileSync(path, "utf8"), blank);
+
+    unlinkSync(path);
+    (await openFileStorage(path, { isNew: true })).close();
+    assertEquals(await reopen(path), []);
+  }
+});
+
+test("a file of an earlier release is protected once it has been opened, and other text in the lock file stays", async () => {
+  const path = await newFile(openCopy);
+  await reopen(path, [vote(1)], openCopy);
+  assertEquals(await reopen(path), [vote(1)]);
+  writeFileSync(path, "\n");
+  await assertRejects(() => reopen(path), Error, "was emptied");
+
+  writeFileSync(`${path}.lock`, "4711\n");
+  assertEquals(await reopen(path, [vote(1)]), []);
+  assertEquals(readFileSync(`${path}.lock`, "utf8"), "4711\n");
+});
+
+test("a sole voter may follow the advice to cut off its damaged first write", async () => {
+  const path = await newFile();
+  await reopen(path, [vote(1)]);
+  writeFileSync(path, readFileSync(path, "utf8").replace('"term":1', '"term":2'));
+  await assertRejects(() => reopen(path), Error, "truncate -s 1.");
+  truncateSync(path, 1);
+  assertEquals(await reopen(path), []);
+});
+
+test("a rename that a reader blocks, as on SMB, names that cause instead of the file's owner", async () => {
+  const path = await newFile();
+  const { renameSync } = fs;
+  fs.renameSync = () => {
+    throw Object.assign(new Error("permission denied"), { code: "EACCES" });
+  };
+  try {
+    const { message } = await assertRejects(() => reopen(path, [vote(1), snapshot(1, "state")]), Error, "has it open");
+    assertNotMatch(message, /user/);
+  } finally {
+    fs.renameSync = renameSync;
+  }
+  assertEquals(await reopen(path), [vote(1)]);
 });

@@ -37,6 +37,9 @@ landingTest("a running node excludes a second process, and a killed one leaves i
     const { code, stderr, stdout } = await runProcess(...second(directory, "old"));
     assertEquals([code, stderr], [0, ""]);
     assertGreater(Number(stdout), Number(counts.split("\n").at(-2)));
+
+    Deno.writeTextFileSync(`${directory}/node.jsonl`, "\n");
+    assertStringIncludes((await runProcess(...first(directory, "old"))).stderr, "node.jsonl was emptied");
   }
 });
 

@@ -66,6 +66,18 @@ test("the alarm ends when a moved directory returns", async () => {
   assertEquals([world.alarms().length, world.store.node.journal.alarms()], [1, []]);
 });
 
+test("a deleted link raises no alarm, unlike a link that now leads to another directory", async () => {
+  for (const isReplaced of [false, true]) {
+    const link = `${tempDirectory()}/data`;
+    Deno.symlinkSync(tempDirectory(), link);
+    await using world = await after(fileStorage(link), () => {
+      Deno.removeSync(link);
+      if (isReplaced) Deno.symlinkSync(tempDirectory(), link);
+    });
+    assertEquals(world.alarms().length, Number(isReplaced));
+  }
+});
+
 test("the alarm waits two seconds, in which startJob closes its node and gives its own advice", async () => {
   const path = `${tempDirectory()}/data`;
   await using world = await after(fileStorage(path), () => {});
