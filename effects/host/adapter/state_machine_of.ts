@@ -3,6 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import { MachineMisuse } from "../../runtime/node/contract/machine_misuse.ts";
 import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
 import type { HostMachine } from "../shell/api.ts";
 import { logCodec } from "../shell/machine_codecs.ts";
 import { InvalidResult, orThrow, replicaOf } from "../shell/replica.ts";
@@ -24,18 +25,31 @@ import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
  * assertEquals(stateMachine.query(10), false);
  * ```
  *
+ * @typeParam Decoded What the `commandCodec` returns, before `withTime` makes a `Command` of it.
+ * @typeParam Given The names of the given options, so that a missing `withTime` does not compile. Leave it to inference.
  * @throws If an option is invalid or unknown, or if a snapshot cannot hold the initial state.
  * @category State machines
  */
-export function stateMachineOf<State, Command, Reply, Query = null | undefined, Answer = State>(
-  machine: HostMachine<State, Command, Reply>,
+export function stateMachineOf<
+  State,
+  Command,
+  Reply,
+  Query = null | undefined,
+  Answer = State,
+  Decoded = Command,
+  Given extends "query" | "withTime" = never,
+>(
+  machine: MachineWithCodec<State, Command, Reply, Decoded, Given>,
   options: {
     /** Answers `read(query)`, and must not change the state. Default: every read copies the whole state. */
     readonly query?: (state: State, query: Query) => Answer;
-    /** Returns the command that `apply` gets, given the log time in Unix milliseconds. Default: the proposed one. */
-    readonly withTime?: (command: Command, time: number) => Command;
-  } = {},
-): StateMachine<Command, Reply, Query, Answer> & {
+    /**
+     * Returns the command that `apply` gets, given the log time in Unix milliseconds. It may add fields that the
+     * `commandCodec` lacks. Default: the proposed command.
+     */
+    readonly withTime?: (command: NotInferred<Decoded>, time: number) => Command;
+  } & { readonly [Name in Given]?: unknown } = {},
+): StateMachine<Proposed<Command, Decoded>, Reply, Query, Answer> & {
   readonly codec: { readonly query: Codec<Query>; readonly answer: Codec<Answer> };
 } {
   if (typeof machine?.apply !== "function" || !("initial" in machine)) {
@@ -52,7 +66,7 @@ export function stateMachineOf<State, Command, Reply, Query = null | undefined, 
   let applied = -1;
   return {
     codec: {
-      command: commandCodec(machine.commandCodec),
+      command: commandCodec(machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined),
       reply: replyCodec(),
       query: optionalJson(),
       answer: query === undefined ? stateCodec : optionalJson(),
@@ -72,7 +86,7 @@ export function stateMachineOf<State, Command, Reply, Query = null | undefined, 
         );
       }
       applied = index;
-      const command = withTime === undefined ? commands[0] : withTime(commands[0], time);
+      const command = withTime === undefined ? commands[0] : withTime(commands[0] as Decoded, time);
       try {
         return [copyData(replica.applyDecoded(command, index) as Reply)];
       } catch (error) {
