@@ -123,8 +123,8 @@
  * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
  *
  * `etcd_quirks.ts` lets old recordings replay, and `root_exports.ts` lists the names for the root entry point. The
- * directories `forming/`, `leadership/` and `disk/` are not part of `step`: they hold the pure decisions of a running
- * node about who is a member, who should lead and what a disk allows.
+ * directories `forming/`, `leadership/`, `disk/` and `marks/` are not part of `step`: they hold the pure decisions of a
+ * running node about who is a member, who should lead, what a disk allows and whether its history has changed.
  *
  * @module
  */

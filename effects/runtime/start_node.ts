@@ -56,13 +56,15 @@ import {
   missingSetting,
   type NodeSettings,
   reducerOptions,
+  type ReplayOptions,
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
 import { isStateOutdated } from "./storage/outdated_state.ts";
-import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.ts";
+import { decodeNodeOptions, NODE_SETTINGS, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
+import { whyStrictReplayIsRefused } from "./node/replica/marks.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -97,9 +99,9 @@ import { decodeNodeOptions, NODE_SETTINGS } from "./node/contract/option_table.t
  * @category Running a node
  */
 export function startNode<Command, Reply, Query, Answer>(
-  settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions,
+  settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions & ReplayOptions,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
-  return startNodeHandle(settings, { hasProgramQuery: true });
+  return startNodeHandle(settings, { hasProgramQuery: true, hasReplayOptions: true });
 }
 
 /** What the layers of this package know about a node, besides its settings. */
@@ -110,6 +112,8 @@ export interface InternalSettings {
   readonly entry?: Partial<Config>;
   /** Whether `query` is a program's code, which needs the async context of its `read`. Keeping that takes time. */
   readonly hasProgramQuery?: boolean;
+  /** Whether the settings include `ReplayOptions`. */
+  readonly hasReplayOptions?: boolean;
   /** Whether a worker of `startJob` takes its directory over. See `takeOverAlone`. */
   readonly isTakeover?: boolean;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
@@ -125,7 +129,8 @@ export function startNodeHandle<Command, Reply, Query, Answer>(
   try {
     const missing = missingSetting(given);
     if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
-    return startDecodedNode(decodeNodeOptions(given, NODE_SETTINGS), internal);
+    const table = internal.hasReplayOptions ? START_NODE_OPTIONS : NODE_SETTINGS;
+    return startDecodedNode(decodeNodeOptions(given, table), internal);
   } catch (error) {
     return Promise.reject(error);
   }
@@ -133,7 +138,7 @@ export function startNodeHandle<Command, Reply, Query, Answer>(
 
 /** Starts a node whose entry point has decoded its options. */
 export async function startDecodedNode<Command, Reply, Query, Answer>(
-  settings: NodeSettings<Command, Reply, Query, Answer>,
+  settings: NodeSettings<Command, Reply, Query, Answer> & ReplayOptions,
   internal: InternalSettings,
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
@@ -144,9 +149,14 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
     logger,
     ...containObservers({ ...settings, ...monitor?.settings }, logger),
   };
-  const complete = completeSettings({ ...settings, ...monitor?.settings, ...adapted });
+  const strictReplay = internal.hasReplayOptions === true && settings.strictReplay === true;
+  const complete = completeSettings({ ...settings, ...monitor?.settings, ...adapted }, strictReplay);
   const options = orThrow(pipe(
     checkSettings(complete),
+    E.flatMap(() => {
+      const refusal = whyStrictReplayIsRefused(complete.stateMachine, complete);
+      return refusal === null ? E.right(undefined) : E.left(`Cannot start: ${refusal}`);
+    }),
     E.flatMap(() => pipe(reducerOptions(complete), E.mapLeft(({ message }) => message))),
     E.mapLeft((message) => new StartFailure({ type: "Settings", message })),
   ));

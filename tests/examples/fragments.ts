@@ -17,7 +17,6 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
     declare const stateMachine: raft.StateMachine<string, null, null, null>;
     ${code}`,
   "docs/reference/disk-space.md": machineWith,
-  "docs/reference/integrity.md": (code) => `import { digestOf } from "@raftfold/raftfold"; ${machineWith(code)}`,
   "docs/reference/leadership.md": (code) =>
     `${RAFT} import type { StateMachine } from "@raftfold/raftfold"; import * as E from "fp-ts/lib/Either.js";
     declare const node: raft.RaftNode<string, null, null, null>, held: Map<string, number>;

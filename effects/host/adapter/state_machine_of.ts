@@ -1,6 +1,7 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
+import { ADAPTER_HOOKS, type AdapterHooks } from "../../runtime/node/contract/adapter_hooks.ts";
 import { MachineMisuse } from "../../runtime/node/contract/machine_misuse.ts";
 import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
@@ -9,6 +10,7 @@ import { logCodec } from "../shell/machine_codecs.ts";
 import { InvalidResult, orThrow, replicaOf } from "../shell/replica.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { copyData } from "./copy_data.ts";
+import { hashState } from "./state_hash.ts";
 import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
 
 /**
@@ -63,8 +65,13 @@ export function stateMachineOf<
   });
   // Without `query`, the answer is the state.
   const stateCodec = logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>;
+  const hooks: AdapterHooks = {
+    copy: copyData,
+    hashState: machine.stateCodec === undefined ? (kind, index) => hashState(replica.state, kind, index) : undefined,
+  };
   let applied = -1;
   return {
+    ...{ [ADAPTER_HOOKS]: hooks }, // The spread keeps it out of the public type.
     codec: {
       command: commandCodec(machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined),
       reply: replyCodec(),

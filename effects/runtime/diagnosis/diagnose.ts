@@ -472,6 +472,8 @@ function extentOf(parts: readonly TimedCause[]): Omit<TimedCause, "cause"> {
 
 function subjectOf(cause: Cause): string {
   if (cause.type === "Restarted") return cause.type;
+  // Every node reports the same difference, each at the index at which it has noticed it.
+  if (cause.type === "Alert" && cause.code === "ReplicasDiffer") return cause.code;
   const nodes = "node" in cause ? [cause.node] : sorted(nodesOf(cause));
   return `${cause.type} ${nodes} ${"what" in cause ? cause.what : ""}`;
 }
@@ -509,6 +511,8 @@ function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
         ...others.length > 0 && { others },
       };
     }
+    case "Alert": // The latest report of a difference names the nodes that differ now.
+      return parts.reduce((latest, part) => part.to > latest.to ? part : latest).cause;
     case "Empty":
       return all(cause).find(({ isInSecondCluster }) => isInSecondCluster) ?? cause;
     case "Restarted": {

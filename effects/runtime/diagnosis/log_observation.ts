@@ -6,7 +6,13 @@ import type { LogFields, Logger } from "../logging/logger.ts";
 import { localCause, type Observation } from "./observation.ts";
 
 /** The codes of the alerts that their components log, with more details. */
-const LOGGED_AT_SOURCE: readonly (string | undefined)[] = [undefined, "DiskFull", "SlowLeader"];
+const LOGGED_AT_SOURCE: readonly (string | undefined)[] = [
+  undefined,
+  "DiskFull",
+  "ReplayDiffers",
+  "ReplicasDiffer",
+  "SlowLeader",
+];
 
 /** Logs an observation about the node itself. The field `finding` holds its machine-readable kind. */
 export function logObservation(node: NodeId, observation: Observation, logger: Logger): void {

@@ -152,5 +152,7 @@ export type AlertCode =
   | "DirectoryDeleted"
   | "DiskFull"
   | "NoRoomToApply"
+  | "ReplayDiffers"
+  | "ReplicasDiffer"
   | "SlowLeader"
   | "UnreadableState";

@@ -3,6 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { newestExpect } from "../../../core/forming/wanted_voters.ts";
 import { nodesInWords } from "../words.ts";
 import { nodesOf } from "./affected_nodes.ts";
+import { REPLAY_ADVICE, replicaAdvice } from "./difference_advice.ts";
 import type { AlertCode, Cause, Finding } from "./finding.ts";
 
 /** What the advice depends on besides the findings. */
@@ -46,6 +47,7 @@ type Steps = readonly string[];
 const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   saveDeletedData,
   keepOneCluster,
+  resolveDifference,
   restoreDeadVoters,
   replaceEphemeralMembers,
   replaceLostData,
@@ -97,6 +99,12 @@ function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
     "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses, " +
     "also in its list of peers.",
   ];
+}
+
+/** The advice for a changed replay covers the peers that differ because of it. */
+function resolveDifference({ findings, protocols }: Trouble): Steps {
+  if (alerted(findings, "ReplayDiffers").length > 0) return [REPLAY_ADVICE];
+  return alerted(findings, "ReplicasDiffer").length > 0 ? [replicaAdvice(protocols)] : [];
 }
 
 function restoreDeadVoters({ ephemeral, findings, protocols, replaceable }: Trouble): Steps {

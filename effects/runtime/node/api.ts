@@ -196,8 +196,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
-    const { cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#node;
-    const parts = { history, snapshots, reads, clock, cluster, logger, stopping: signal };
+    const { applier, cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#node;
+    const parts = { applier, history, snapshots, reads, clock, cluster, logger, stopping: signal };
     return watch(parts, options);
   }
 

@@ -47,6 +47,7 @@ import { Events } from "./state/events.ts";
 import { describeStop, stopReason } from "./contract/failures.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
+import { Marks } from "./replica/marks.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
@@ -123,6 +124,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly probes: PeerProbes;
   readonly disk: DiskWatch;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
+  readonly #marks: Marks;
   readonly compaction: Compaction<Command, Reply, Query, Answer>;
   readonly integrity: Integrity;
   readonly time: ClusterClock;
@@ -214,8 +216,17 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, applier, disk, machine, network, offers, onOutrun },
       node.snapshot,
     );
-    this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
-    const integrity = this.integrity = new Integrity({ ...context, applier, cluster, machine, network, snapshots });
+    const marks = this.#marks = new Marks({
+      ...context,
+      ...{ applier, cluster, disk, machine },
+      onDifference: (difference) => this.integrity.replayDiffers(difference),
+    });
+    this.compaction = new Compaction({ ...context, applier, disk, machine, marks, probes, snapshots });
+    const integrity = this.integrity = new Integrity({
+      ...context,
+      ...{ applier, cluster, machine, marks, network, snapshots },
+      protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
+    });
 
     // Log time.
     const time = this.time = new ClusterClock({ ...context, probes });
@@ -506,6 +517,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   timeAdvancing(from: number, to: number): void {
     this.integrity.check.timeAdvancing(from, to);
+    this.#marks.timeAdvancing(from, to);
   }
 
   batchApplied(batch: ApplyBatch<Command, Reply>): void {
@@ -518,7 +530,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   appliedUpTo(index: number, bytes: number): void {
-    this.reads.applied(index);
+    if (!this.applier.isWithheld) this.reads.applied(index);
     this.confirmation.applied(index);
     this.history.appliedUpTo(index);
     this.compaction.appliedMore(bytes);
@@ -526,6 +538,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   reconfigured(configuration: ConfigurationIds, index: number): void {
     const { events, system } = this.context;
+    this.#marks.reconfigured();
     this.network.updateAddresses();
     this.cluster.recordChanged();
     this.changeRequests.reconfigured();
@@ -535,6 +548,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   restored(snapshot: Snapshot, isRepair: boolean): void {
+    this.#marks.restored();
     this.integrity.restored(snapshot.index, isRepair);
     this.writes.snapshotRestored(snapshot);
     this.changeRequests.restored();
@@ -579,6 +593,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.compaction.tick();
       }
       this.snapshots.room.tick();
+      this.#marks.tick();
       this.integrity.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
@@ -640,7 +655,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     await Promise.all([this.network.transport?.close(), this.closeMonitor?.()]);
     await this.persistence.idle();
     try {
-      const { metadata } = this.cluster.local;
+      const isMarked = reason.type === "Closed" && this.#marks.isOn;
+      const metadata = isMarked ? await this.#marks.metadataAtClose() : this.cluster.local.metadata;
       if (reason.type === "Closed") saveMetadata(storage, { ...metadata, stoppedAt: journal.now });
       if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
         saveMetadata(storage, { ...metadata, rolledBack: true });

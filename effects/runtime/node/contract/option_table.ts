@@ -89,6 +89,12 @@ export const NODE_SETTINGS = {
   mostCommandBytes: { inherited: isNumber },
 } satisfies OptionTable;
 
+/** The options of `startNode` itself. For the other entry points, `strictReplay` is a program's own field. */
+export const START_NODE_OPTIONS = {
+  ...NODE_SETTINGS,
+  strictReplay: { type: BOOLEAN, ifInvalid: "log" },
+} satisfies OptionTable;
+
 /** The rows of `JobOptions`. They came after `startJob`, so a program of any entry point may own their names. */
 const JOB_OPTIONS = {
   jobGraceMs: {

@@ -27,7 +27,7 @@ export type WhyRejected =
   | "SessionExpired"
   /** The table of sessions and idempotency keys is full until the oldest expire. */
   | "TooManyKeys"
-  /** The idempotency key was already used for a different command. */
+  /** The idempotency key was already used for a different command, which may have been applied. */
   | "KeyReused"
   /** The session has already acknowledged the reply to this request. */
   | "AlreadyAcknowledged"

@@ -111,7 +111,10 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly leaseReads?: boolean;
   /** A non-negative integer. A leader transfers leadership to a healthy voter with a higher priority. Default: 0. */
   readonly leaderPriority?: number;
-  /** The minimum time between replica checks in milliseconds, equal on all nodes. 0 disables them. Default: 60,000. */
+  /**
+   * The minimum time between replica checks in milliseconds, equal on all nodes. 0 disables them, and the check of the
+   * replay at a start. Default: 60,000.
+   */
   readonly integrityCheckMs?: number;
   /**
    * The memory budget in bytes, at least 256 MiB, which sizes the log and the request queues. Default: the container's
@@ -157,6 +160,23 @@ export interface LeaseOptions {
   readonly leaseEndsOnDisconnect?: boolean;
 }
 
+/**
+ * A further option of `startNode`.
+ *
+ * @internal
+ */
+export type ReplayOptions = {
+  /**
+   * Whether the node stops if replaying its log gives another state than before the restart, instead of only reporting it.
+   * It stops before it serves that state, so the old code can still undo a changed rule. But if `apply` is not
+   * deterministic, no node can restart. See `docs/reference/integrity.md`. Default: false.
+   *
+   * It must be a boolean. Any other value is taken for a program's own field of this name, and is logged and ignored.
+   */
+  // deno-lint-ignore no-explicit-any
+  readonly strictReplay?: any;
+};
+
 /** The settings that have no default. */
 type WithoutDefault =
   | "address"
@@ -190,6 +210,8 @@ export interface CompleteSettings<Command, Reply, Query, Answer>
   readonly maxBacklogBytes: number;
   /** See `CompactionParts.historyBytes`. */
   readonly historyBytes: number;
+  /** See `ReplayOptions`. */
+  readonly strictReplay: boolean;
 }
 
 /** The settings that have a default in the table. */
@@ -200,6 +222,7 @@ type Defaulted = {
 /** Fills in the defaults. */
 export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions,
+  strictReplay = false,
 ): CompleteSettings<Command, Reply, Query, Answer> {
   type Given = typeof settings;
   const table: OptionTable<Given> = NODE_SETTINGS;
@@ -215,6 +238,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
 
     ...filled,
+    strictReplay,
     maxWaiting,
     maxCommandBytes,
     cluster: addressesOf(settings.cluster),

@@ -71,6 +71,8 @@ export class ClusterGuard {
    * must wait, or a new cluster whose first leader failed would run them without its features. `RecordUpdates` sets it.
    */
   isVersionDue = false;
+  /** Whether this node compares sampled marks with its peers. `Marks` sets it before the transport opens. */
+  hasSamples = false;
   readonly #parts: ClusterGuardParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -114,6 +116,11 @@ export class ClusterGuard {
     return this.#contacts.get(id)?.peer.profile?.presence;
   }
 
+  /** Whether a peer has announced that it compares sampled marks. */
+  wantsSamples(id: NodeId): boolean {
+    return this.#contacts.get(id)?.peer.profile?.hasSamples === true;
+  }
+
   /** Whether a peer has connected with at least this minor version of the handshake. */
   speaks(id: NodeId, minor: number): boolean {
     return (this.#contacts.get(id)?.peer.minor ?? 0) >= minor;
@@ -143,6 +150,7 @@ export class ClusterGuard {
     return JSON.stringify({
       ...this.local.profile(to, this.#refusedTokens.get(to)),
       ephemeralExpect,
+      hasSamples: this.hasSamples || undefined,
       ...this.#declarationTo(to),
     });
   }

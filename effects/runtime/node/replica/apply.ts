@@ -54,6 +54,16 @@ export interface ApplyObserver<Command, Reply> {
   restored(snapshot: Snapshot, isRepair: boolean): void;
 }
 
+/** A check of the state at some indexes of the replay after a start. */
+export interface ReplayCheck {
+  /** In ascending order. All are committed, so the replay reaches them without a peer. */
+  readonly indexes: readonly number[];
+  /** Whether queries and watches wait until the last index is checked. */
+  readonly withholdsState: boolean;
+  /** Called at each index. Applying waits for the result. */
+  check(): Promise<void>;
+}
+
 const MAX_BATCH_ENTRIES = 1024;
 /** A durable state machine buffers a whole batch before it can apply backpressure. */
 const MAX_BATCH_BYTES = 2 << 20;
@@ -67,6 +77,8 @@ export class Applier<Command, Reply, Query, Answer> {
   #head = 0;
   #snapshot: Snapshot | null = null;
   #atRest: (() => void)[] = [];
+  /** The rest of the replay's check, which has at least one index, or null. */
+  #replay: ReplayCheck | null = null;
   #busy = false;
   #stopped = false;
   #index: number;
@@ -99,6 +111,20 @@ export class Applier<Command, Reply, Query, Answer> {
   /** The log time at the applied index. */
   get time(): number {
     return this.#time;
+  }
+
+  /**
+   * Call before anything is applied. `whenAtRest` waits for the end of the check, because a snapshot before it could store
+   * a changed state, or cover only a part of the checked entries.
+   */
+  checkReplay(replay: ReplayCheck): void {
+    this.#replay = replay.indexes.length === 0 ? null : replay;
+    if (this.isWithheld) this.#gate.close();
+  }
+
+  /** Whether clients must not see the state yet. */
+  get isWithheld(): boolean {
+    return this.#replay?.withholdsState === true;
   }
 
   add(entries: readonly Entry[]): void {
@@ -180,6 +206,7 @@ export class Applier<Command, Reply, Query, Answer> {
   stop(): Promise<void> {
     this.#stopped = true;
     this.#gate.stop();
+    if (this.#replay !== null) this.flush(); // releases the work that waits for the check
     return this.#busy ? new Promise((resolve) => this.#atRest.push(resolve)) : Promise.resolve();
   }
 
@@ -194,7 +221,9 @@ export class Applier<Command, Reply, Query, Answer> {
   #run(): void {
     try {
       for (;;) {
-        for (const work of this.#atRest.splice(0)) work();
+        const replay = this.#stopped || this.corruption !== null || this.isRestoring ? null : this.#replay;
+        if (replay?.indexes[0] === this.#index) return this.#wait(this.#check(replay));
+        for (const work of replay === null ? this.#atRest.splice(0) : []) work();
         const step = this.#nextStep();
         if (step === null) return;
         if (this.#slice.isOver) return this.#wait(this.#slice.pause());
@@ -205,6 +234,15 @@ export class Applier<Command, Reply, Query, Answer> {
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  async #check(replay: ReplayCheck): Promise<void> {
+    await replay.check();
+    if (this.#stopped) return;
+    this.checkReplay({ ...replay, indexes: replay.indexes.slice(1) });
+    if (this.#replay !== null) return;
+    this.#advance(this.#index);
+    this.#parts.observer.appliedUpTo(this.#index, 0);
   }
 
   /** The snapshot or entry to process next, or null if there is none or the state awaits a repair. */
@@ -252,6 +290,7 @@ export class Applier<Command, Reply, Query, Answer> {
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
       this.#head++;
+      if (entry.index === this.#replay?.indexes[0]) break;
       // A codec may decode a command to undefined, so only the length shows whether there is one.
       const { commands } = batch;
       if (commands.length > 0 && machine.endsBatch?.(commands[commands.length - 1])) break;
@@ -364,7 +403,7 @@ export class Applier<Command, Reply, Query, Answer> {
     } finally {
       if (this.#snapshot === snapshot) this.#snapshot = null;
     }
-    this.corruption = this.failedLoad = null;
+    this.corruption = this.failedLoad = this.#replay = null;
     this.awaitedIndex = 0;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
@@ -391,7 +430,7 @@ export class Applier<Command, Reply, Query, Answer> {
   #advance(index: number): void {
     this.#index = index;
     this.#time = this.#parts.system.time.now;
-    if (this.corruption === null) this.#gate.open();
+    if (this.corruption === null && !this.isWithheld) this.#gate.open();
   }
 
   #fail(error: unknown): void {

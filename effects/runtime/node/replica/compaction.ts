@@ -12,17 +12,22 @@ import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 import type { DiskWatch } from "./disk_space.ts";
+import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 
 interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: ApplyProgress;
   readonly disk: DiskWatch;
+  readonly marks: Pick<Marks, "isInDoubt">;
   readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
 }
 
-/** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
+/**
+ * The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`), or
+ * while a snapshot would make a changed history permanent (`marks.ts`).
+ */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
 export class Compaction<Command, Reply, Query, Answer> {
@@ -63,6 +68,9 @@ export class Compaction<Command, Reply, Query, Answer> {
     const { applier, engine, settings: { compaction: limits }, machine, snapshots } = this.#parts;
     const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
     if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
+    const hasSlack = applier.index - index < TRANSFER_SLACK.entries * limits.entries &&
+      this.#bytes < TRANSFER_SLACK.bytes * limits.bytes;
+    if (hasSlack && this.#parts.marks.isInDoubt) return;
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));

@@ -4,7 +4,8 @@ import { checksum } from "../../wire/checksum.ts";
 
 /**
  * Hashes a stream of chunks. If equal states always produce the same snapshot chunks, a state machine can implement
- * `digest()` as `digestOf(this.snapshot())`. The hash detects accidents and is not cryptographic.
+ * `digest()` as `digestOf(this.snapshot())`. That excludes JSON of objects whose keys may be in another order on another
+ * node. The hash detects accidents and is not cryptographic.
  *
  * @category State machines
  */

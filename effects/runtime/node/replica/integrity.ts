@@ -5,12 +5,17 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
+import { type Differs, responseToDifference } from "../../../../core/marks/replay.ts";
+import { REPLAY_ADVICE, replicaAdvice } from "../../findings/difference_advice.ts";
+import type { AlertCode } from "../../findings/finding.ts";
+import type { LogFields } from "../../logging/logger.ts";
 import { writeEntries } from "../../wire/entry.ts";
 import { encode } from "../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
+import { causeAmong, describeDivergence, describeReplay, describeSamples } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
-import { type Divergence, groupsOf, ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
+import { type Divergence, ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
 
 /** The code of each alarm in the log. */
@@ -19,7 +24,25 @@ export const INTEGRITY_PROBLEM = "IntegrityProblem";
 /** A replica that diverges again this soon has a non-deterministic state machine, which a repair cannot fix. */
 const REPAIR_COOLDOWN_MS = 60 * 60_000;
 
-type IntegrityParts = ReplicaCheckParts & StateRepairParts & { readonly applier: { readonly awaitedIndex: number } };
+type IntegrityParts = ReplicaCheckParts & StateRepairParts & {
+  readonly applier: { readonly awaitedIndex: number };
+  /** The names of this node's client addresses, which show how the operator can start a repair. */
+  readonly protocols: () => readonly string[];
+};
+
+interface IntegrityAlarm {
+  readonly problem: IntegrityStatus["problem"];
+  readonly node: NodeId;
+  /** The evidence, which `status` and `doctor` show. */
+  readonly what: string;
+  /** Lets `status` and `doctor` give the `advice` once for all nodes. */
+  readonly code?: AlertCode;
+  readonly advice?: string;
+  /** Further fields of the log line. */
+  readonly fields?: LogFields;
+  /** Successive alarms of one episode are logged once. Default: each message is an episode of its own. */
+  readonly episode?: string;
+}
 
 export class Integrity {
   readonly check: ReplicaCheck;
@@ -29,7 +52,7 @@ export class Integrity {
   readonly #parts: IntegrityParts;
   readonly #log: LogRepair;
   #divergedAt = -Infinity;
-  /** The problems reported in this tick and in the previous one, so that each is logged only when it starts. */
+  /** The episodes reported in this tick and in the previous one, so that each is logged only when it starts. */
   #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
 
   constructor(parts: IntegrityParts) {
@@ -45,7 +68,7 @@ export class Integrity {
     if (request === null) return null;
     switch (request.type) {
       case "Digests":
-        return this.check.report();
+        return this.check.report(from);
       case "Snapshot":
         return Uint8Array.of(this.repair.donate(from, request.index));
       case "Entries":
@@ -79,7 +102,9 @@ export class Integrity {
     this.status = undefined;
     this.check.tick();
     const { divergence } = this.check;
-    if (divergence !== null) this.#diverged(divergence);
+    const difference = this.#differenceAlarm();
+    if (difference !== null) this.#raise(difference);
+    if (divergence !== null) this.#repairIfOutvoted(divergence);
     // The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead,
     // because it is new or because it believes that the snapshot was loaded.
     const reached = applier.isRestoring ? applier.index : applier.dequeued;
@@ -104,19 +129,83 @@ export class Integrity {
     this.#log.tick();
   }
 
-  #alert(problem: IntegrityStatus["problem"], id: NodeId, what: string): void {
-    const message = `Integrity problem on node ${id}: ${what}`;
-    if (!this.#alerts.previous.includes(message)) this.#parts.logger.log("error", message, { code: INTEGRITY_PROBLEM });
-    this.#alerts.current.push(message);
-    this.#parts.journal.recordOngoing({ type: "Alert", peer: id, what });
+  /** Call as soon as the replay has given another state than before. */
+  replayDiffers(difference: Differs): void {
+    const { engine, settings } = this.#parts;
+    const alarm = this.#replayAlarm(difference);
+    if (responseToDifference(settings.strictReplay) === "Report") return this.#raise(alarm);
+    this.status = { problem: alarm.problem, message: `${messageOf(alarm)}.` };
+    engine.stop({ type: "StateMachineFailed", message: this.status.message }); // The stop logs the message.
+  }
+
+  #alert(problem: IntegrityStatus["problem"], node: NodeId, what: string): void {
+    this.#raise({ problem, node, what });
+  }
+
+  #raise(alarm: IntegrityAlarm): void {
+    const { journal, logger } = this.#parts;
+    const message = messageOf(alarm);
+    const { code, episode = message, fields, node, problem, what } = alarm;
+    const isNew = !this.#alerts.previous.includes(episode) && !this.#alerts.current.includes(episode);
+    if (isNew) logger.log("error", message, { code: INTEGRITY_PROBLEM, problem, ...fields });
+    this.#alerts.current.push(episode);
+    journal.recordOngoing({ type: "Alert", peer: node, what, ...code && { code } });
     this.status = { problem, message: `${message}.` };
   }
 
-  #diverged(divergence: Divergence): void {
+  /** One mistake can show in the replay, the digests and the samples at once, so only the best evidence is reported. */
+  #differenceAlarm(): IntegrityAlarm | null {
+    const { cluster, machine, marks } = this.#parts;
+    const { divergence, sampleDifference } = this.check;
+    const versionsOf = (ids: readonly NodeId[]): number[] =>
+      ids.flatMap((id) => cluster.versionsOf(id)?.appVersion ?? []);
+    if (marks.difference !== null) return this.#replayAlarm(marks.difference);
+    if (sampleDifference !== null && (divergence === null || machine.digest === undefined)) {
+      const { groups, index } = sampleDifference;
+      const [[node]] = groups.filter(({ length }) => length === groups[groups.length - 1].length);
+      return this.#peerAlarm(node, index, describeSamples(sampleDifference, versionsOf(groups.flat())));
+    }
+    if (divergence === null) return null;
+    const { differing: [node], digests, index } = divergence;
+    const cause = this.#parts.protocols().includes("resp") ? "" : `. ${causeAmong(versionsOf([...digests.keys()]))}`;
+    return this.#peerAlarm(node, index, `at index ${index}, ${this.#describe(divergence)}${cause}`);
+  }
+
+  #replayAlarm(difference: Differs): IntegrityAlarm {
+    const { identity, settings } = this.#parts;
+    return {
+      problem: "replicasDiffer",
+      node: identity.id,
+      what: describeReplay(difference, settings.appVersion),
+      code: "ReplayDiffers",
+      advice: REPLAY_ADVICE,
+      fields: { check: "replay", index: difference.mark.index },
+    };
+  }
+
+  #peerAlarm(node: NodeId, index: number, what: string): IntegrityAlarm {
+    const { marks, protocols } = this.#parts;
+    return {
+      problem: "replicasDiffer",
+      node,
+      what,
+      code: "ReplicasDiffer",
+      advice: replicaAdvice(protocols()),
+      fields: { check: "peers", index },
+      // Samples and replies show the same mistake at different times and on different nodes.
+      episode: marks.hasSamples ? "ReplicasDiffer" : undefined,
+    };
+  }
+
+  #describe(divergence: Divergence): string {
+    const { machine, marks } = this.#parts;
+    const copyLabel = marks.isOn ? "a copy of another node, or changed by its replay" : "a copy of another node";
+    return describeDivergence(divergence, machine.digest === undefined ? "reply" : "state", copyLabel);
+  }
+
+  #repairIfOutvoted(divergence: Divergence): void {
     const { applier, clock, engine: { node }, logger, machine } = this.#parts;
     const { differing, digests, index, majority } = divergence;
-    const problem = describeDivergence(divergence, machine.digest === undefined ? "reply" : "state");
-    for (const id of differing) this.#alert("replicasDiffer", id, `at index ${index}, ${problem}`);
     const isOutvoted = machine.digest !== undefined && majority.length > 0 && differing.includes(node.id);
     if (!isOutvoted || applier.corruption !== null || clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS) return;
     this.#divergedAt = clock.now();
@@ -124,21 +213,15 @@ export class Integrity {
       index,
       digests: [...digests].map(([id, digest]) => `${id}=${digest}`).join(" "),
     });
-    this.repair.replace(`At index ${index}, ${problem}.`, majority);
+    this.repair.replace(`At index ${index}, ${this.#describe(divergence)}.`, majority);
   }
+}
+
+/** Without a final period, like every log message. */
+function messageOf({ advice, node, what }: IntegrityAlarm): string {
+  return `Integrity problem on node ${node}: ${what}${advice === undefined ? "" : `. ${advice.replace(/\.$/, "")}`}`;
 }
 
 export function isRepairSnapshot({ term }: InstallSnapshot): boolean {
   return term === REPAIR_TERM;
-}
-
-function describeDivergence({ copies, digests, majority }: Divergence, subject: "reply" | "state"): string {
-  if (majority.length > 0) return `the ${subject} differs from that of nodes ${majority.join(", ")}`;
-  const name = (id: NodeId): string => copies.includes(id) ? `${id} (a copy of another node)` : `${id}`;
-  const sides = groupsOf(digests).map((group) =>
-    `${group.length > 1 ? "nodes" : "node"} ${group.map(name).join(", ")}`
-  );
-  return `the ${subject} is not the same on ${sides.join(" as on ")}, and no majority of independent voters agrees. ` +
-    "Nothing was overwritten. Check that apply is deterministic, decide which node is right, and on each wrong node run " +
-    "`RAFT REPAIR <right id>` or call `repairFrom`";
 }

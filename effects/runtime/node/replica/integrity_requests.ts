@@ -4,9 +4,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
+import type { Hashes } from "../../../../core/marks/peers.ts";
 import { readEntryId, writeEntryId } from "../../wire/entry.ts";
-import { decode } from "../../wire/reader.ts";
-import { encode } from "../../wire/writer.ts";
+import { decode, type Reader } from "../../wire/reader.ts";
+import { encode, type Writer } from "../../wire/writer.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import { supports } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
@@ -23,8 +24,10 @@ export type IntegrityRequest =
 export interface Report {
   /** The recent digests by log index. */
   readonly digests: ReadonlyMap<number, string>;
-  /** Whether the state came from a peer and has not matched every voter since. */
+  /** Whether the node has no vote: its state came from a peer and has not matched every voter since, or it is in doubt. */
   readonly isCopy: boolean;
+  /** The sampled marks, which are comparable whatever the scheme is. Only for a peer that has announced `hasSamples`. */
+  readonly samples?: Hashes;
 }
 
 /** The responses to a snapshot request. */
@@ -87,24 +90,35 @@ export function decodeRequest(payload: Bytes): IntegrityRequest | null {
 }
 
 /** `scheme` identifies how the digests were computed. Digests of different schemes are not comparable. */
-export function encodeDigests(scheme: string, { digests, isCopy }: Report): Bytes {
+export function encodeDigests(scheme: string, { digests, isCopy, samples }: Report): Bytes {
   return encode(digests, (writer) => {
     writer.string(scheme);
-    writer.varint(digests.size);
-    for (const [index, digest] of digests) {
-      writer.varint(index);
-      writer.string(digest);
-    }
+    writeHashes(writer, digests);
     writer.u8(Number(isCopy));
+    if (samples !== undefined) writeHashes(writer, samples);
   });
 }
 
-/** Returns null if the response is malformed or has another scheme. */
+/** Returns null if the response is malformed or has nothing to compare. It omits the digests of another scheme. */
 export function decodeDigests(scheme: string, payload: Bytes): Report | null {
-  const decoded = decode(payload, (reader) => {
-    if (reader.string() !== scheme) return null;
-    const digests = new Map(Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()] as const));
-    return { digests, isCopy: reader.u8() !== 0 };
+  const decoded = decode(payload, (reader): Report | null => {
+    const isComparable = reader.string() === scheme;
+    const digests = readHashes(reader);
+    const report = { digests: isComparable ? digests : new Map(), isCopy: reader.u8() !== 0 };
+    if (reader.rest > 0) return { ...report, samples: readHashes(reader) };
+    return isComparable ? report : null;
   });
   return E.isRight(decoded) ? decoded.right : null;
+}
+
+function writeHashes(writer: Writer, hashes: Hashes): void {
+  writer.varint(hashes.size);
+  for (const [index, hash] of hashes) {
+    writer.varint(index);
+    writer.string(hash);
+  }
+}
+
+function readHashes(reader: Reader): Hashes {
+  return new Map(Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()] as const));
 }

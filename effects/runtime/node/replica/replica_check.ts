@@ -1,13 +1,17 @@
-// Periodically verifies this replica's stored state and compares its digests with those of its peers.
+// Periodically verifies this replica's stored state and compares its digests and sampled marks with its peers'.
 //
 // A state that came from a peer's snapshot shares that peer's faults, so it is not a second witness. It counts again once
 // it has matched every voter: any later difference has arisen after the copy.
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import { byIndex, compareSamples, groupsOf, type Hashes, type PeerDifference } from "../../../../core/marks/peers.ts";
+import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../problem.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import { SUPPORTED_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import { replyDigest } from "./digest.ts";
+import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
@@ -24,13 +28,18 @@ export interface ReplicaCheckParts extends PeerParts {
     Applier<never, never, never, never>,
     "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
   >;
+  readonly marks: Pick<Marks, "difference" | "hasSamples" | "isInDoubt" | "isOn" | "samples">;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "scrub">;
 }
 
 export class ReplicaCheck {
   /** The result of the last comparison. */
   divergence: Divergence | null = null;
+  /** The same for the sampled marks. */
+  sampleDifference: PeerDifference | null = null;
   readonly #parts: ReplicaCheckParts;
+  /** The samples that each peer has last reported, so that an alarm does not end whenever a peer is unreachable. */
+  readonly #peerSamples = new Map<NodeId, Hashes>();
   /** Replaced on restore, which lets work in flight detect that its result is obsolete. */
   #digests = new Map<number, string>();
   #periodMs: number;
@@ -53,8 +62,14 @@ export class ReplicaCheck {
   }
 
   /** The response to a peer's `Digests` request. */
-  report(): Bytes {
-    return encodeDigests(this.#scheme, { digests: this.#digests, isCopy: this.#copiedAt > 0 });
+  report(to: NodeId): Bytes {
+    const { cluster, marks } = this.#parts;
+    const samples = cluster.wantsSamples(to) ? marks.samples : undefined;
+    return encodeDigests(this.#scheme, { ...this.#ownReport, samples });
+  }
+
+  get #ownReport(): Report {
+    return { digests: this.#digests, isCopy: this.#copiedAt > 0 || this.#parts.marks.isInDoubt };
   }
 
   /** Call before a peer's snapshot can replace the state. Resolves when a restart can no longer hide the copy. */
@@ -89,7 +104,7 @@ export class ReplicaCheck {
   /** Call when a snapshot has replaced the state. */
   restored(): void {
     this.#digests = new Map();
-    this.divergence = null;
+    this.divergence = this.sampleDifference = null;
   }
 
   tick(): void {
@@ -99,7 +114,7 @@ export class ReplicaCheck {
     this.#poll = { at: clock.now(), index: applier.index };
     // Log time does not advance in an idle cluster, but then all replicas are at the same index anyway.
     if (isIdle && this.#isDue(1)) applier.whenAtRest(() => void (this.#isDue(1) && this.#check()));
-    if (this.#digests.size > 0) void this.#compare();
+    if (this.#digests.size > 0 || this.#parts.marks.samples.size > 0) void this.#compare();
   }
 
   #isDue(periods: number): boolean {
@@ -137,15 +152,17 @@ export class ReplicaCheck {
   async #compare(): Promise<void> {
     const { applier, cluster: { local }, engine, machine } = this.#parts;
     const own = this.#digests;
-    const reports = new Map<NodeId, Report>([[engine.node.id, { digests: own, isCopy: this.#copiedAt > 0 }]]);
+    const reports = new Map<NodeId, Report>([[engine.node.id, this.#ownReport]]);
     await Promise.all(
       peersOf(this.#parts).map(async (peer) => {
         const response = await ask(this.#parts, peer, { type: "Digests" });
         const report = response === null ? null : decodeDigests(this.#scheme, response);
         if (report !== null) reports.set(peer, report);
+        if (response !== null) this.#peerSamples.set(peer, report?.samples ?? new Map());
       }),
     );
     if (own !== this.#digests || this.#parts.signal.aborted) return;
+    this.#compareSamples();
     const { voters, votersOutgoing } = engine.node.configuration;
     const agreedAt = lastAgreement(reports, [engine.node.id, ...voters, ...votersOutgoing]);
     if (this.#copiedAt > 0 && agreedAt >= this.#copiedAt && applier.corruption === null && !applier.isRestoring) {
@@ -157,6 +174,17 @@ export class ReplicaCheck {
     // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
     const sidesOf = (divergence: Divergence | null) => `${divergence?.differing}/${divergence?.majority}`;
     if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
+  }
+
+  #compareSamples(): void {
+    const { engine: { node }, marks } = this.#parts;
+    for (const id of this.#peerSamples.keys()) {
+      if (!node.configuration.members.includes(id)) this.#peerSamples.delete(id);
+    }
+    if (!marks.hasSamples) return;
+    const found = O.toNullable(compareSamples(new Map(this.#peerSamples).set(node.id, marks.samples)));
+    // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
+    if (found?.groups.join("/") !== this.sampleDifference?.groups.join("/")) this.sampleDifference = found;
   }
 }
 
@@ -171,22 +199,6 @@ export interface Divergence {
   readonly copies: readonly NodeId[];
 }
 
-/** Checks may take at most this share of the time. */
-const MAX_DUTY = 0.01;
-
-/**
- * Stretches the check period for a large state. It is a power-of-two multiple of `baseMs`, so that nodes with different
- * periods still check at common log times.
- */
-export function checkPeriodMs(baseMs: number, lastDurationMs: number): number {
-  return baseMs * 2 ** Math.max(0, Math.ceil(Math.log2(lastDurationMs / MAX_DUTY / baseMs)));
-}
-
-/** Whether log time enters a new period. That happens at the same index on every node, without any coordination. */
-export function crossesPeriod(from: number, to: number, periodMs: number): boolean {
-  return Math.floor(from / periodMs) !== Math.floor(to / periodMs);
-}
-
 /** Finds the latest index after `settledAt` at which replicas differ, preferring one at which a majority agrees. */
 export function findDivergence(
   reports: ReadonlyMap<NodeId, Report>,
@@ -196,7 +208,7 @@ export function findDivergence(
   const copies = [...reports].filter(([, { isCopy }]) => isCopy).map(([id]) => id);
   const isWitness = (id: NodeId): boolean => voters.includes(id) && !copies.includes(id);
   let undecided: Divergence | null = null;
-  for (const [index, digests] of byIndex(reports)) {
+  for (const [index, digests] of byIndex(digestsIn(reports))) {
     const groups = groupsOf(digests);
     if (groups.length === 1 || index <= settledAt) continue;
     const majority = groups.find((group) => 2 * group.filter(isWitness).length > voters.length) ?? [];
@@ -215,22 +227,12 @@ export function findDivergence(
 
 /** The latest index at which all of `required` have a digest and no node has a different one, or -1. */
 function lastAgreement(reports: ReadonlyMap<NodeId, Report>, required: readonly NodeId[]): number {
-  const agreed = byIndex(reports).find(([, digests]) =>
+  const agreed = byIndex(digestsIn(reports)).find(([, digests]) =>
     required.every((id) => digests.has(id)) && groupsOf(digests).length === 1
   );
   return agreed?.[0] ?? -1;
 }
 
-/** The nodes' digests at each index, latest first. */
-function byIndex(reports: ReadonlyMap<NodeId, Report>): readonly (readonly [number, ReadonlyMap<NodeId, string>])[] {
-  const all = new Map<number, Map<NodeId, string>>();
-  for (const [id, { digests }] of [...reports].sort(([a], [b]) => a - b)) {
-    for (const [index, digest] of digests) all.set(index, (all.get(index) ?? new Map()).set(id, digest));
-  }
-  return [...all].sort(([a], [b]) => b - a);
-}
-
-/** Groups the nodes that have the same digest. */
-export function groupsOf(digests: ReadonlyMap<NodeId, string>): readonly (readonly NodeId[])[] {
-  return [...new Set(digests.values())].map((digest) => [...digests.keys()].filter((id) => digests.get(id) === digest));
+function digestsIn(reports: ReadonlyMap<NodeId, Report>): ReadonlyMap<NodeId, Hashes> {
+  return new Map([...reports].map(([id, { digests }]) => [id, digests]));
 }

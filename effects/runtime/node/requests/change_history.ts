@@ -8,6 +8,7 @@ import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
+import { type AdapterHooks, adapterHooksOf } from "../contract/adapter_hooks.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 
@@ -31,6 +32,8 @@ interface TimePoint {
 export class ChangeHistory<Command, Reply> {
   readonly #engine: Pick<Engine, "node">;
   readonly #machine: WatchedMachine<Command, Reply>;
+  /** Set under `stateMachineOf`, where an event shares no object with a caller, the state or another event. */
+  readonly #copy: AdapterHooks["copy"] | undefined;
   /** The history is complete after this index. */
   #begin: number;
   #last: number;
@@ -52,6 +55,7 @@ export class ChangeHistory<Command, Reply> {
   ) {
     this.#engine = engine;
     this.#machine = machine;
+    this.#copy = adapterHooksOf(machine)?.copy;
     this.#begin = this.#last = index;
     this.#times = [{ index, time }];
     // Extend the history back over no-op entries, so that a restart does not report a gap for them.
@@ -117,10 +121,15 @@ export class ChangeHistory<Command, Reply> {
   at(index: number): Change<Command, Reply> | null {
     const recent = this.#recent[index % CACHE_SIZE];
     if (recent?.index === index) return recent;
-    const [read, expired] = [this.#read(index), this.#expired?.get(index)];
+    const [read, expired] = [this.#read(index), this.#copied(this.#expired?.get(index))];
     const change = read === null || expired === undefined ? read : { ...read, expired };
-    if (change !== null) this.#recent[index % CACHE_SIZE] = change;
+    // Only the codec can copy a command that is an instance of a class, so each watcher decodes its own.
+    if (change !== null && this.#copy === undefined) this.#recent[index % CACHE_SIZE] = change;
     return change;
+  }
+
+  #copied<A>(value: A): A {
+    return this.#copy === undefined ? value : this.#copy(value);
   }
 
   /** Commands and replies can hold views of their entry, which would keep its memory after the log is compacted. */
@@ -144,7 +153,7 @@ export class ChangeHistory<Command, Reply> {
     if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
     const command = codec.command.decode(bytes);
     if (E.isLeft(command)) return null; // unreachable: the command was decoded when it was applied
-    const reply = stored === undefined || stored === null ? {} : { reply: stored };
+    const reply = stored === undefined || stored === null ? {} : { reply: this.#copied(stored) };
     return { type: "Applied", index, time, command: command.right, ...reply };
   }
 
@@ -160,7 +169,7 @@ export class ChangeHistory<Command, Reply> {
 
   #store<A extends Reply | null>(ring: IndexRing<A>, index: number, value: A): void {
     const bytes = value === null ? 0 : this.#machine.watchedBytes?.(value as Reply);
-    this.#begin = Math.max(this.#begin, ring.set(index, value, bytes));
+    this.#begin = Math.max(this.#begin, ring.set(index, this.#copied(value), bytes));
   }
 
   #recordTime(point: TimePoint): void {

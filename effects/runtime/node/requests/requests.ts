@@ -30,6 +30,10 @@ const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
   "Replaced",
 ]);
 
+const KEY_REUSED =
+  "The first command with this idempotency key was a different one, and may have been applied. A retry " +
+  "must repeat the command exactly, including any time or random value.";
+
 export class Requests {
   readonly #parts: RequestsParts;
   #leaderSeenAt: number;
@@ -80,8 +84,9 @@ export class Requests {
         return E.right(outcome.reply);
       case "SessionExpired":
       case "TooManyKeys":
-      case "KeyReused":
         return E.left(this.rejected(outcome.type));
+      case "KeyReused":
+        return E.left(this.rejected(outcome.type, KEY_REUSED));
       case "AlreadyAcknowledged":
         return E.left({
           type: "Unknown",

@@ -16,6 +16,7 @@ import { readRecords } from "../state/system_state.ts";
 
 export interface WatchParts<Command, Reply, Query, Answer> extends StallMonitorParts {
   readonly history: ChangeHistory<Command, Reply>;
+  readonly applier?: { readonly isWithheld: boolean };
   readonly snapshots: Pick<MachineSnapshots<Command, Reply, Query, Answer>, "fileWith">;
   /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
   readonly reads: Pick<Reads, "ready">;
@@ -70,7 +71,8 @@ class Watcher<Command, Reply, Query, Answer> {
   }
 
   async *eventsAfter(after: number, epoch?: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
-    const { clock, history } = this.#parts;
+    const { applier, clock, history } = this.#parts;
+    while (applier?.isWithheld && !this.#signal.aborted) await history.nextApplied();
     let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
     const slice = new TimeSlice(clock);
     while (!this.#signal.aborted) {

@@ -76,6 +76,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly isEstablished?: boolean;
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
+  /** `stored_marks.ts` decodes them separately, so that a damaged mark does not make the metadata malformed. */
+  readonly marks?: unknown;
 }
 
 /** The node's decision to give way, while it is in force. A recovery gives the cluster a new id, which lifts it. */
@@ -118,6 +120,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
   }),
   t.partial({
     backupPath: t.string,
+    marks: t.unknown,
     copiedAt: NATURAL,
     isEstablished: t.boolean,
     unpromisedStart: NATURAL,
@@ -260,7 +263,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     recipientRemoved: t.boolean,
   }),
   t.partial({ foundedAt: t.number, term: NATURAL, cluster: t.string, ephemeralExpect: NATURAL }),
-  t.partial({ presence: PRESENCE, roster: ROSTER }),
+  t.partial({ presence: PRESENCE, roster: ROSTER, hasSamples: t.boolean }),
 ]);
 
 /** The cluster version implied by each minor version of the handshake. */

@@ -4,6 +4,7 @@
 // inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import { ADAPTER_HOOKS, adapterHooksOf } from "../../../runtime/node/contract/adapter_hooks.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../../runtime/realm.ts";
 import type { ReportViolation } from "./guarantees.ts";
@@ -138,6 +139,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       mayGrow: machine.mayGrow?.bind(machine),
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
+      ...{ [ADAPTER_HOOKS]: adapterHooksOf(machine) },
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#bestDeadline(watched, due);

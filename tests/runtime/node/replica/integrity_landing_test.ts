@@ -175,7 +175,7 @@ describe("integrity of a running cluster", () => {
       assertEquals(await read(2), E.right(2));
       assertMatch(
         JSON.stringify(cluster.node(2).status().integrity),
-        /replicasDiffer.*1, 3 \(a copy.*node 2.*RAFT REPAIR/,
+        /replicasDiffer.*1, 3 \(a copy.*node 2.*repairFrom/,
       );
     });
   }

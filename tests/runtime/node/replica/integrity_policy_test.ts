@@ -1,7 +1,8 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { replyDigest } from "../../../../effects/runtime/node/replica/digest.ts";
-import { checkPeriodMs, findDivergence } from "../../../../effects/runtime/node/replica/replica_check.ts";
+import { checkPeriodMs } from "../../../../core/marks/schedule.ts";
+import { findDivergence } from "../../../../effects/runtime/node/replica/replica_check.ts";
 import {
   decodeDigests,
   decodeRequest,

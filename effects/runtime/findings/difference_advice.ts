@@ -1,0 +1,34 @@
+// What to do about states that differ. A node's alarm and the next steps of `status` and `doctor` give the same advice.
+
+const FAILING_TEST =
+  "To get a failing test of a machine of `stateMachineOf`, first copy the data directory, and call " +
+  "`checkMachine(machine, { history: await readHistory(copy) })`, with the old machine as `previous` if it has changed.";
+
+const UNDO = "To undo a change, start the old code before the node takes a snapshot or a backup, with the new " +
+  "`appVersion` if every member has had it.";
+
+const MANUAL = "See docs/reference/integrity.md#undo-or-accept-a-change.";
+
+/** For a node whose replay has given another state than before. */
+export const REPLAY_ADVICE: string = [
+  FAILING_TEST,
+  UNDO,
+  "To accept it, start without `strictReplay`, call `compact()`, and restart.",
+  "If `apply` is not deterministic, no code can reproduce this history: deploy the fix without `strictReplay`, call " +
+  "`compact()` at the node whose state you keep and `repairFrom(id)` at the others, restart them, and set the option again.",
+  MANUAL,
+].join(" ");
+
+/** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
+export function replicaAdvice(protocols: readonly string[]): string {
+  if (protocols.includes("resp")) {
+    return "Unless a majority has outvoted the wrong nodes, decide which node is right, and on each wrong node run " +
+      "`RAFT REPAIR <right id>`.";
+  }
+  return [
+    FAILING_TEST,
+    "Then deploy the old code or a fix, without `strictReplay`. Call `compact()` at the node whose state you keep and " +
+    "`repairFrom(id)` at the others, restart them, and set the option again if you use it.",
+    MANUAL,
+  ].join(" ");
+}

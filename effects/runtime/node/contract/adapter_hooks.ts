@@ -1,0 +1,24 @@
+// What `stateMachineOf` offers a node besides the public `StateMachine`.
+
+/** A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`. Wrappers must pass it on. */
+export const ADAPTER_HOOKS: unique symbol = Symbol.for("raftfold.adapterHooks");
+
+export interface AdapterHooks {
+  /**
+   * Hashes the state at `index`, or returns null if that is impossible. Absent if the machine has a `stateCodec`, which may
+   * leave out caches that differ between nodes.
+   */
+  readonly hashState?: (kind: "sample" | "whole", index: number) => string | null;
+  /** Copies a reply, so that its holders cannot change it for each other. */
+  readonly copy: <A>(value: A) => A;
+}
+
+/** A user's `Proxy` may throw on an unknown key, or return anything for it. Neither must stop the node. */
+export function adapterHooksOf(machine: object): AdapterHooks | undefined {
+  try {
+    const hooks = Reflect.get(machine, ADAPTER_HOOKS);
+    return typeof hooks === "object" && typeof hooks?.copy === "function" ? hooks : undefined;
+  } catch {
+    return undefined;
+  }
+}
