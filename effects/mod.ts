@@ -61,6 +61,7 @@
  * | find the other nodes        | {@linkcode discoverCluster}                                          |
  * | serve other programs        | {@linkcode clientHandler}, and `connect` from `/client`              |
  * | back up and restore         | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}               |
+ * | turn an incident into a test | {@linkcode readHistory}, and `checkMachine` from `/log`             |
  * | log                         | {@linkcode textLogger}, {@linkcode jsonLogger}                       |
  * | test without disk or timers | {@linkcode memoryStorage}, {@linkcode memoryNetwork}, {@linkcode SimulatedClock} |
  *
@@ -89,6 +90,8 @@ export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from 
 export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
 export * from "./runtime/node/contract/state_machine.ts";
 export { stateMachineOf } from "./host/adapter/state_machine_of.ts";
+export { readHistory } from "./runtime/history/read_history.ts";
+export type { NodeHistory } from "./runtime/history/node_history.ts";
 export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
 export * from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";

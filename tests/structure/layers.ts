@@ -57,6 +57,7 @@ const RUNTIME_LAYERS = [
   "start_node.ts",
   "replicate/",
   "jobs/",
+  "history/",
 ];
 
 /** The same rule inside `effects/replay/`. */

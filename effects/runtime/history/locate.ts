@@ -1,0 +1,120 @@
+// Finds the storage directory or the backup that a path means. For anything else, the error says what is there.
+import fs from "node:fs";
+import { basename, join } from "node:path";
+import { contentOf } from "../disk/content_of.ts";
+import { BadInput } from "../input/bad_input.ts";
+import { promptsToRead } from "../platform/permissions.ts";
+import { hasMagic } from "../storage/file_header.ts";
+import { sequenceOf } from "../storage/log/segment.ts";
+import { snapshotName } from "../storage/snapshots/snapshot_format.ts";
+import { FORMAT_HEADER } from "../wire/version.ts";
+import { listInWords } from "../words.ts";
+import { openReadOnly } from "./read_only.ts";
+
+export interface Location {
+  readonly type: "directory" | "backup";
+  readonly path: string;
+}
+
+const WHAT_TO_PASS = "Pass the directory of one node's fileStorage, or a backup, from a service on stateMachineOf.";
+
+export const OF_RAFTKV = "it holds the data of RaftKV, which has no machine for checkMachine.";
+
+/** Bounds the search for a hint in a directory that has nothing to do with a node. */
+const MAX_INSPECTED_NAMES = 200;
+const MAX_LISTED_NAMES = 3;
+
+export function locate(path: string): Location {
+  const stats = fs.statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) throw unreadable(path, "it does not exist.");
+  if (stats.isDirectory()) return { type: "directory", path: locateStorage(path) };
+  if (!stats.isFile()) throw unreadable(path, "it is neither a file nor a directory.");
+  const kind = kindOfFile(path);
+  if (kind === "snapshot") return { type: "backup", path };
+  throw unreadable(path, `it is ${FILE_DESCRIPTIONS[kind]}`);
+}
+
+export function unreadable(path: string, found: string): BadInput {
+  return new BadInput(`Cannot read a history from ${path}: ${found} ${WHAT_TO_PASS}`);
+}
+
+function locateStorage(path: string): string {
+  const names = fs.readdirSync(path).sort();
+  if (names.some(isStorageFile)) {
+    if (basename(path) === "raft" && hasKvStore(join(path, "..", "kv"))) throw unreadable(path, OF_RAFTKV);
+    return path;
+  }
+  if (hasKvStore(path) || hasKvStore(join(path, "kv"))) throw unreadable(path, OF_RAFTKV);
+  const children = childrenOf(path);
+  const storages = children.filter(isStorage);
+  if (storages.length === 1) return storages[0];
+  const candidates = storages.length > 0 ? storages : children.filter((child) => childrenOf(child).some(isStorage));
+  if (candidates.length > 0) throw unreadable(path, `it has nodes' data further down, in ${listSome(candidates)}.`);
+  if (names.length === 0) throw unreadable(path, "the directory is empty.");
+  throw unreadable(path, describeFiles(children) ?? `it has no log, but ${listSome(names)}.`);
+}
+
+function describeFiles(paths: readonly string[]): string | null {
+  for (const path of paths) {
+    const kind = orElse("other", () => fs.statSync(path).isFile() ? kindOfFile(path) : "other");
+    if (kind !== "other") return `it has no log, but ${path}, which is ${FILE_DESCRIPTIONS[kind]}`;
+  }
+  return null;
+}
+
+type FileKind = keyof typeof FILE_DESCRIPTIONS;
+
+const FILE_DESCRIPTIONS = {
+  snapshot: "a backup.",
+  segment: "only one segment of a log.",
+  recording: "a recording, which lacks the data of snapshots.",
+  archive: "an archive. Unpack it first.",
+  text: "text. For a message log of startHost, use the option log of checkMachine.",
+  other: "not a backup.",
+} as const;
+
+/** The first bytes of gzip, zip and zstd. */
+const ARCHIVE_MAGICS: readonly (readonly number[])[] = [[0x1f, 0x8b], [0x50, 0x4b, 3, 4], [0x28, 0xb5, 0x2f, 0xfd]];
+
+function kindOfFile(path: string): FileKind {
+  const head = contentOf(openReadOnly(path), FORMAT_HEADER);
+  const format = (["snapshot", "segment", "recording"] as const).find((name) => hasMagic(head, name));
+  if (format !== undefined) return format;
+  const isCompressed = ARCHIVE_MAGICS.some((magic) => magic.every((byte, i) => head[i] === byte));
+  if (isCompressed || path.endsWith(".tar")) return "archive";
+  return /\.(jsonl|log)$/.test(path) ? "text" : "other";
+}
+
+function isStorageFile(name: string): boolean {
+  return sequenceOf(name) > 0 || snapshotName(name) !== null;
+}
+
+function isStorage(path: string): boolean {
+  return namesIn(path).some(isStorageFile);
+}
+
+function hasKvStore(path: string): boolean {
+  return namesIn(path).some((name) => /^pairs-\d+\.db/.test(name));
+}
+
+function childrenOf(path: string): readonly string[] {
+  return namesIn(path).slice(0, MAX_INSPECTED_NAMES).map((name) => join(path, name));
+}
+
+/** Empty for a file, and for a directory that may not be read, such as `lost+found`. */
+function namesIn(path: string): readonly string[] {
+  return promptsToRead(path) ? [] : orElse([], () => fs.readdirSync(path).sort());
+}
+
+function orElse<A>(fallback: A, read: () => A): A {
+  try {
+    return read();
+  } catch {
+    return fallback;
+  }
+}
+
+function listSome(names: readonly string[]): string {
+  const others = names.length - MAX_LISTED_NAMES;
+  return listInWords(others > 0 ? [...names.slice(0, MAX_LISTED_NAMES), `${others} more`] : names);
+}

@@ -1,0 +1,28 @@
+// `/log` imports this type, so it has a file of its own that leads to no `node:` module.
+import type { Bytes } from "../../../core/entry.ts";
+
+/**
+ * What `readHistory` returns: a state of a node, and the commands that follow it. Pass it to `checkMachine` of `/log`.
+ *
+ * @category State machines
+ */
+export interface NodeHistory {
+  /** The snapshot at which the history starts, or null if it starts at the machine's `initial`. */
+  readonly snapshot: {
+    /** The index of the last entry that the snapshot covers. */
+    readonly index: number;
+    /** The log time at that entry, in Unix milliseconds. */
+    readonly time: number;
+    /** The state, as the machine's `stateCodec` has encoded it. */
+    readonly data: Bytes;
+  } | null;
+  /** The commands that the node gives to `apply`, so without retries. The last ones may not be committed. */
+  readonly commands: readonly {
+    /** The index that `apply` gets. */
+    readonly index: number;
+    /** The log time that `withTime` gets, in Unix milliseconds. */
+    readonly time: number;
+    /** The command, as the machine's `commandCodec` has encoded it. */
+    readonly data: Bytes;
+  }[];
+}

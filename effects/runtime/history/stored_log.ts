@@ -1,0 +1,43 @@
+// Reads the log of a storage directory. Unlike a node, it accepts the part before any damage, because every prefix of a
+// log is a real history.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { Log } from "../../../core/log.ts";
+import { BadInput } from "../input/bad_input.ts";
+import { listSegments, readSegments, recoverLog } from "../storage/log/recover_log.ts";
+import { readSegmentHeader } from "../storage/log/segment.ts";
+import { folderOf } from "./read_only.ts";
+
+export interface StoredLog {
+  readonly log: Log;
+  /** Why a node would refuse this log, or null if it is intact. */
+  readonly damage: string | null;
+}
+
+/** `files` has the segments and the sync mark of the directory `path`, by name. */
+export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): StoredLog {
+  const whole = recoverLog(folderOf(files, path));
+  if (E.isRight(whole)) return { log: O.isSome(whole.right) ? whole.right.value.log : Log.after(), damage: null };
+  if (whole.left.type === "UnknownVersion") throw new BadInput(whole.left.message);
+  const damage = whole.left.message;
+  const folder = folderOf(new Map([...files].map(([name, bytes]) => [name, withFullSize(bytes)])), path);
+  const { sequences } = listSegments(folder);
+  // Reading ends by itself at a corrupt record, but fails at a segment that contradicts the earlier ones.
+  for (let count = sequences.length; count > 0; count--) {
+    const read = readSegments(folder, sequences.slice(0, count));
+    if (E.isLeft(read)) continue;
+    const { replay } = read.right;
+    return { log: O.getOrElse(() => replay.log)(replay.finish()), damage };
+  }
+  return { log: Log.after(), damage };
+}
+
+/** Pads a truncated segment with zeros, so that its complete records can be read. */
+function withFullSize(bytes: Bytes): Bytes {
+  const found = readSegmentHeader(bytes);
+  if (found.type !== "Header" || found.header.size <= bytes.length) return bytes;
+  const padded = new Uint8Array(found.header.size);
+  padded.set(bytes);
+  return padded;
+}
