@@ -1,5 +1,5 @@
 // The types with which `withTime` adds a field that `apply` requires and `propose` does not. `stateMachineOf` and
-// `checkMachine` share them. Each function keeps one signature, because overloads lose their types in
+// `checkMachine` share them. Overloads of `stateMachineOf` would need none of them, but would lose their types in
 // `pipe(machine, stateMachineOf)`.
 import type { Codec } from "../runtime/node/contract/state_machine.ts";
 import type { HostMachine } from "./shell/api.ts";
@@ -33,3 +33,19 @@ export type Proposed<Command, Decoded> = [Decoded] extends [Command] ? Command :
  * @internal
  */
 export type NotInferred<A> = [A][A extends unknown ? 0 : never];
+
+/**
+ * An earlier release of a machine, whose state and commands may have other types.
+ *
+ * @internal
+ */
+export interface PreviousMachine {
+  /** The state before the first command. */
+  readonly initial: unknown;
+  /** Returns the next state and the reply. */
+  readonly apply: (state: never, command: never, index: number) => readonly [state: unknown, reply: unknown];
+  /** Converts commands for the log. Default: JSON. */
+  readonly commandCodec?: Pick<Codec<unknown>, "decode"> & Pick<Codec<never>, "encode">;
+  /** Converts the state for snapshots. Default: JSON. */
+  readonly stateCodec?: Pick<Codec<unknown>, "decode"> & Pick<Codec<never>, "encode">;
+}

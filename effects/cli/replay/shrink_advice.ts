@@ -9,6 +9,10 @@ import { listInWords } from "../../runtime/words.ts";
 
 export const GUIDE = "docs/guides/replay.md";
 
+/** `checkMachine` cannot read the commands in a log of `startNode`. */
+export const FOR_START_NODE =
+  "To test a machine of startNode, give checkMachine what readHistory returns for a node's data directory.";
+
 interface Advice {
   /** What can test a fix of the host: the shrunk log, `fuzzRaft`, or nothing, because the code need not change. */
   readonly test: "log" | "fuzz" | "none";
@@ -47,7 +51,7 @@ export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): A
   if (isFaultOfMachine(findings, group)) {
     const text =
       "Next: the entries agree, so test your state machine: pass it and the original log to checkMachine from " +
-      `/log. If you do not use startHost, run your host under fuzzRaft with exerciseSnapshots: true (${GUIDE}).`;
+      `/log. ${FOR_START_NODE} With a handwritten host, run it under fuzzRaft with exerciseSnapshots: true (${GUIDE}).`;
     return { test: "fuzz", text };
   }
   const mistake = hint?.finding.mistake;

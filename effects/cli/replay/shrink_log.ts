@@ -25,7 +25,7 @@ import { HeapFull, heapGuard } from "./heap_limit.ts";
 import { describeInput, NotFound } from "./input.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
-import { adviceOn, GUIDE } from "./shrink_advice.ts";
+import { adviceOn, FOR_START_NODE, GUIDE } from "./shrink_advice.ts";
 import { withTries } from "./shrink_progress.ts";
 
 /** A result that is still longer is left to `explain` and `view`. */
@@ -90,7 +90,7 @@ async function readLogs(found: readonly FoundRecording[], output: Output): Promi
   if (files.length === 0) {
     throw new BadInput(
       "Pass a property with --check, or another reducer version with --with. Only message logs need neither. " +
-        "To shrink a safety violation in recordings, convert them with export --to log.",
+        `To shrink a safety violation in recordings, convert them with export --to log. ${FOR_START_NODE}`,
     );
   }
   // The result must have the real commands. They are kept outside the heap.
@@ -113,7 +113,7 @@ function chooseTarget(logs: readonly Findings[]): Target {
     `There is nothing to shrink: replay finds no violation and no hint about the host.${others} ` +
       `A log does not show every mistake, so test your storage with checkStorage, your state machine with checkMachine, ` +
       `and a handwritten host with rerun and the whole log (${GUIDE}). ` +
-      "To keep a property of your own, pass it with --check.",
+      `${FOR_START_NODE} To keep a property of your own, pass it with --check.`,
   );
 }
 

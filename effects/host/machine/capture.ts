@@ -82,6 +82,41 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
   return { root, size, mayHideData, privateClass, functions };
 }
 
+/**
+ * Whether `value` is certain to capture as `expected`, with the same order of keys. It keeps no copy of `value`, which
+ * makes the usual comparison, that of equal states, several times cheaper.
+ */
+export function matches(expected: Captured, value: unknown): boolean {
+  const pending = [expected, value];
+  const partners = new Map<Composite, object>();
+  while (pending.length > 0) {
+    const [live, known] = [pending.pop(), pending.pop()];
+    if (!(known instanceof Composite)) {
+      if (known === live || Object.is(known, live)) continue;
+      return false;
+    }
+    if (!isReference(live)) return false;
+    if (known.isShared) {
+      const partner = partners.get(known);
+      if (partner === live) continue;
+      if (partner !== undefined) return false; // following both could take exponential time
+      partners.set(known, live);
+    }
+    const own = new Composite(kindOf(live), live);
+    fill(own, live, (child) => child);
+    const { keys, values } = own;
+    const isAlike = own.kind === known.kind && own.text === known.text && values.length === known.values.length &&
+      own.members.length + known.members.length === 0 && haveSameKeys(keys, known.keys);
+    if (!isAlike) return false;
+    for (let i = 0; i < values.length; i++) if (values[i] !== known.values[i]) pending.push(known.values[i], values[i]);
+  }
+  return true;
+}
+
+export function haveSameKeys(one: readonly unknown[], other: readonly unknown[]): boolean {
+  return one.length === other.length && one.every((key, i) => key === other[i]);
+}
+
 /** Besides private fields, that is a built-in object without fields, or an object whose fields are all closures. */
 function hasPrivateData({ access, source, text, values }: Composite): boolean {
   if (typeof source === "function" || text !== "" || access === "index") return false;
@@ -134,16 +169,11 @@ function fillFields(
   keys: readonly string[],
   visit: (child: unknown) => Captured,
 ): void {
-  const present: string[] = [];
-  const values: Captured[] = [];
-  for (const key of keys) {
-    const value: unknown = Reflect.get(object, key);
-    if (value === undefined) continue;
-    present.push(key);
-    values.push(visit(value));
-  }
-  composite.keys = present;
-  composite.values = values;
+  // Unlike `push`, `map` allocates no spare capacity, which would triple the memory for small objects.
+  const values = keys.map((key): unknown => Reflect.get(object, key));
+  const isComplete = !values.includes(undefined);
+  composite.keys = isComplete ? keys : keys.filter((_, i) => values[i] !== undefined);
+  composite.values = (isComplete ? values : values.filter((value) => value !== undefined)).map(visit);
 }
 
 function copyElements(binary: ArrayBufferView | ArrayBuffer): ArrayLike<Captured> {

@@ -1,14 +1,15 @@
 // Checks a machine on one history. Replacing the class `Date` breaks some correct libraries, so the verdict comes from
 // runs with the real one. Runs with a replaced one only decide whether a result depends on the clock.
+import type { Either } from "fp-ts/lib/Either.js";
+import { E } from "../../../core/fp_ts.ts";
 import { listInWords } from "../../runtime/words.ts";
-import type { Subject } from "./copy.ts";
-import { errorOf } from "./describe_fault.ts";
+import type { Given, Subject } from "./copy.ts";
+import { describeEnd, describeUnreliable, errorOf } from "./describe_fault.ts";
 import { type DateReplacement, NEW_DATE, withWrappedGlobals } from "./environment.ts";
 import { type Fault, findFault } from "./find_fault.ts";
-import { runCodecClocks, type Trace } from "./runs.ts";
+import { compareReleases } from "./releases.ts";
+import { isOfReply, REFERENCE_SETTING, runCodecClocks, runUnrestored, type Trace } from "./runs.ts";
 import { changesState, warningsOf } from "./warnings.ts";
-
-type Given = Pick<Subject, "machine" | "view" | "history">;
 
 export interface Passed {
   readonly state: unknown;
@@ -17,8 +18,38 @@ export interface Passed {
   readonly warnings: readonly string[];
 }
 
-/** Throws at the first fault. */
-export function checkHistory(given: Given, dates: DateReplacement = "nowhere"): Passed {
+/** Throws at the first fault. `previous` is the deployed release of the machine, which must give the same results. */
+export function checkHistory(given: Given, previous: Given["machine"] | undefined): Passed {
+  // This comes first, because any earlier run could hide data that the machine keeps outside its state.
+  const own = checkAlone(given);
+  const { end = null, fault = null } = previous === undefined ? {} : compareReleases(given, previous);
+  // A machine that is not deterministic also differs from its previous release, so that cause precedes a changed rule.
+  const throwsByChance = E.isLeft(own) && own.left.what.type === "throws" && own.left.what.isAlone;
+  if (fault?.what.type === "throws" && !throwsByChance) throw errorOf(given, fault);
+  if (E.isLeft(own)) throw errorOf(given, own.left);
+  const warn = (warning: string): Passed => ({ ...own.right, warnings: [...own.right.warnings, warning] });
+  if (previous === undefined || fault === null) return end === null ? own.right : warn(describeEnd(given, end));
+  const deployed = { ...given, machine: previous };
+  const ofPrevious = faultOfPrevious(deployed, fault);
+  if (ofPrevious === null) throw errorOf(given, fault);
+  return warn(describeUnreliable(deployed, ofPrevious));
+}
+
+/** Finds a fault because of which the previous machine's own replicas differ up to `change`. No release can match those. */
+function faultOfPrevious(deployed: Given, change: Fault): Fault | null {
+  const { history } = deployed;
+  const commands = history.commands.slice(0, change.position);
+  const checked = { ...deployed, history: { ...history, commands, originals: undefined, snapshots: new Map() } };
+  // The view may not fit the previous state, and then nothing excuses the change.
+  const verdict = E.tryCatch(() => checkAlone(checked), String);
+  if (E.isLeft(verdict) || E.isRight(verdict.right)) return null;
+  const fault = verdict.right.left;
+  // The comparison has restored no snapshot before a reply.
+  const affectsReplies = ["clock", "random", "outside"].includes(fault.cause.type);
+  return affectsReplies || (fault.cause.type !== "stop" && !isOfReply(change)) ? fault : null;
+}
+
+function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fault, Passed> {
   const uncompared = new Set<string>();
   const { fault, frozen, trace } = withWrappedGlobals(
     dates,
@@ -28,11 +59,11 @@ export function checkHistory(given: Given, dates: DateReplacement = "nowhere"): 
   const ofDate = triesDates ? faultOfNewDate(given) : null;
   // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node.
   const isContradiction = triesDates && ofDate === null && fault !== null && "functions" in fault.cause;
-  if (isContradiction) return checkHistory(given, "everywhere");
+  if (isContradiction) return checkAlone(given, "everywhere");
   if (ofDate !== null && ofDate !== "unknown" && ofDate.position <= (fault?.position ?? Infinity)) {
-    throw errorOf(given, ofDate);
+    return E.left(ofDate);
   }
-  if (fault !== null) throw errorOf(given, fault);
+  if (fault !== null) return E.left(fault);
 
   const warnings = withWrappedGlobals(dates, ({ within }) => warningsOf({ ...given, within, uncompared }, trace));
   if (frozen.length > 0) {
@@ -44,17 +75,22 @@ export function checkHistory(given: Given, dates: DateReplacement = "nowhere"): 
       `It could not vary ${NEW_DATE}, because the machine needs the real class. Make sure that no result depends on that call.`,
     );
   }
-  return { state: trace.state, restores: trace.checkpoints.size, changesState: changesState(trace), warnings };
+  return E.right({ state: trace.state, restores: trace.checkpoints.size, changesState: changesState(trace), warnings });
 }
 
 /** One run spares most machines the search with a replaced `Date`. */
 function mayCallNewDate(given: Given, trace: Trace, fault: Fault | null): boolean {
-  const run = withReplacedDate(
-    given,
-    "everywhere",
-    (subject) => runCodecClocks(subject, trace, trace.end, ["present", "present"]),
-  );
-  if (run === "unknown" || run.clocks.apply.has(NEW_DATE) || run.clocks.codec.has(NEW_DATE)) return true;
+  const run = withReplacedDate(given, "everywhere", (subject) => {
+    if (given.machine.stateCodec !== undefined) {
+      const { clocks, mismatch } = runCodecClocks(subject, trace, trace.end, ["present", "present"]);
+      return { mismatch, callsNewDate: clocks.apply.has(NEW_DATE) || clocks.codec.has(NEW_DATE) };
+    }
+    // JSON reads no clock, so this run needs no checkpoints.
+    const replies = { ...trace, checkpoints: new Map() };
+    const { called, mismatch } = runUnrestored(subject, replies, trace.end, REFERENCE_SETTING);
+    return { mismatch, callsNewDate: called.clock.has(NEW_DATE) };
+  });
+  if (run === "unknown" || run.callsNewDate) return true;
   // The run may have ended before the call.
   return trace.stop !== null || (run.mismatch?.position ?? Infinity) < (fault?.position ?? Infinity);
 }

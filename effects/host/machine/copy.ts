@@ -3,19 +3,27 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
+import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import type { HostMachine } from "../shell/api.ts";
-import { type Replica, replicaOf } from "../shell/replica.ts";
-import { type Capture, capture } from "./capture.ts";
+import { logCodec } from "../shell/machine_codecs.ts";
+import { type MachineReplica, orThrow, type Replica, replicaOf } from "../shell/replica.ts";
+import { type Capture, capture, matches } from "./capture.ts";
 import { type Difference, findDifference } from "./difference.ts";
 import { Environment, type Globals, type Setting } from "./environment.ts";
 import type { History } from "./history.ts";
 import { findRealDifference } from "./instances.ts";
 
-/** What all copies of one check have in common. */
-export interface Subject {
+/** What the test has asked to check. */
+export interface Given {
   readonly machine: HostMachine<unknown, unknown, unknown>;
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly history: History;
+  /** Turns a decoded command into the one that `apply` gets, as the option `withTime` does. */
+  readonly prepare: ((command: unknown, position: number) => unknown) | undefined;
+}
+
+/** What all copies of one check have in common. */
+export interface Subject extends Given {
   readonly within: Globals["within"];
   /** Collects the fields that the copies could not compare, in words. */
   readonly uncompared: Set<string>;
@@ -30,25 +38,40 @@ export interface Checkpoint {
 
 export class Copy {
   readonly environment: Environment;
-  readonly replica: Replica;
+  readonly replica: MachineReplica;
+  /** The positions at which the copy has first read a clock, and first drawn a random number. */
+  readonly firstCalls: Partial<Record<keyof Setting, number>> = {};
   readonly #subject: Subject;
+  readonly #commandCodec: Codec<unknown>;
   #scratch: Replica | undefined;
   #isRestored = false;
 
   constructor(subject: Subject, setting: Setting) {
     this.#subject = subject;
     this.environment = new Environment(setting);
+    this.#commandCodec = logCodec("commandCodec", subject.machine.commandCodec);
     this.replica = replicaOf(subject.machine);
     if (subject.history.start !== null) this.replica.restore(subject.history.start.data);
   }
 
   /** Applies the command that leads to `position`. Returns its reply, or what the machine has thrown. */
   apply(position: number): Either<unknown, unknown> {
-    const { history, within } = this.#subject;
-    return E.tryCatch(
-      () => within(this.environment, () => this.replica.apply(history.commands[position - 1])),
-      (error) => Object(error).cause, // the replica wraps the machine's error
-    );
+    const { history, prepare, within } = this.#subject;
+    const { data, index } = history.commands[position - 1];
+    const decodeAndApply = (): unknown => {
+      const command = orThrow("The command", this.#commandCodec.decode(data));
+      return this.replica.applyDecoded(prepare === undefined ? command : prepare(command, position), index);
+    };
+    const reply = E.tryCatch(() => within(this.environment, decodeAndApply), (error) => error);
+    const { clock, random } = this.environment.called;
+    if (clock.size > 0) this.firstCalls.clock ??= position;
+    if (random.size > 0) this.firstCalls.random ??= position;
+    return reply;
+  }
+
+  /** Whether the state comes from JSON alone, so that every copy starts with the same one. */
+  get isPlain(): boolean {
+    return this.#subject.machine.stateCodec === undefined;
   }
 
   restore(snapshot: Bytes): void {
@@ -57,17 +80,19 @@ export class Copy {
   }
 
   /** How a reply or a state of this copy differs from the reference's. The path begins with `root`. */
-  compare(root: string, expected: Capture, actual: Capture): Difference | null {
-    return differenceOf(this.#subject, root, expected, actual, this.#isRestored);
+  compare(root: string, expected: Capture, actual: unknown): Difference | null {
+    if (matches(expected.root, actual)) return null;
+    return differenceOf(this.#subject, root, expected, capture(actual), this.#isRestored);
   }
 
   look(): Capture {
-    return captureView(this.#subject, this.replica.state);
+    return readView(this.#subject, this.replica.state, capture);
   }
 
   /** How this copy's state differs from that of `expected`. */
   differenceFrom(expected: Checkpoint): Difference | null {
-    const difference = this.compare(rootOf(this.#subject), expected.seen, this.look());
+    const root = rootOf(this.#subject);
+    const difference = readView(this.#subject, this.replica.state, (seen) => this.compare(root, expected.seen, seen));
     if (difference !== null) return difference;
     return this.#mayHideData(expected) ? this.#hiddenDifference(expected) : null;
   }
@@ -137,7 +162,9 @@ export function differenceOf(
   isRestored: boolean,
 ): Difference | null {
   const onDoubt = (field: string): unknown => uncompared.add(`${field}, which differs after a restore`);
-  const difference = findRealDifference(expected.root, actual.root, { isRestored, onDoubt });
+  const difference = expected.mayHideData
+    ? findRealDifference(expected.root, actual.root, { isRestored, onDoubt })
+    : findDifference(expected.root, actual.root);
   return difference && { ...difference, path: root + difference.path };
 }
 
@@ -150,9 +177,10 @@ function differenceOfSnapshots(expected: Bytes, actual: Bytes): Difference | nul
   return difference && { ...difference, path: `snapshot${difference.path}` };
 }
 
-export function captureView({ view }: Subject, state: unknown): Capture {
+/** Calls `read` with the part of `state` that is compared. */
+export function readView<A>({ view }: Subject, state: unknown, read: (seen: unknown) => A): A {
   try {
-    return capture(view === undefined ? state : view(state));
+    return read(view === undefined ? state : view(state));
   } catch (cause) {
     throw new UnreadableState(
       `checkMachine cannot read ${view === undefined ? "the state" : "view(state)"}: ${cause}`,

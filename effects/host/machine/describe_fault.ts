@@ -2,13 +2,15 @@
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { listInWords } from "../../runtime/words.ts";
-import { logCodec } from "../shell/machine_codecs.ts";
 import { InvalidResult } from "../shell/replica.ts";
 import { capture, NULL_PROTOTYPE } from "./capture.ts";
-import type { Subject } from "./copy.ts";
-import { findDifference, show } from "./difference.ts";
+import { callerOf, changeByCodec, changeOfCodecs, decodedAt, preparedAt } from "./commands.ts";
+import type { Given } from "./copy.ts";
+import { show } from "./difference.ts";
 import type { Cause, Fault } from "./find_fault.ts";
 import type { RecordedSnapshot } from "./history.ts";
+import type { Comparison } from "./releases.ts";
+import { isOfReply } from "./runs.ts";
 
 /** The two copies that a cause compares: the reference, and the other one. */
 const SIDES: Readonly<Record<Exclude<Cause["type"], "recorded" | "continued">, readonly [string, string]>> = {
@@ -18,59 +20,80 @@ const SIDES: Readonly<Record<Exclude<Cause["type"], "recorded" | "continued">, r
   outside: ["in one run", "in another"],
   decode: ["at first", "after other snapshots have been decoded"],
   snapshot: ["without a snapshot", "after a restore"],
+  release: ["with the previous machine", "with this one"],
   stop: ["", ""],
 };
 
 const VIEW_ADVICE = "If this part of the state may differ, such as a cache, leave it out with the option view.";
 
+/** Most commands are shown whole, so that a reader can copy them into a test. */
+const MAX_COMMAND_CHARS = 300;
+
 export const RELEASE_ADVICE = "To add a field or change a rule, deploy code that knows both versions to all nodes, " +
   "and then switch by a command: see docs/guides/service.md#change-the-machine.";
 
-type Checked = Pick<Subject, "history" | "machine">;
-
-export function errorOf(subject: Checked, fault: Fault): Error {
-  const { what } = fault;
-  const isStateDifferent = what.type === "differs" && !what.difference.path.startsWith("reply");
-  const mayNeedView = isStateDifferent && !("snapshot" in fault.cause) && fault.cause.type !== "decode";
-  const mayLackField = fault.cause.type === "stop" && subject.history.start !== null;
+export function errorOf(given: Given, fault: Fault): Error {
+  const { cause, what } = fault;
+  const isOfRelease = "snapshot" in cause || cause.type === "release";
+  const mayNeedView = what.type === "differs" && !isOfReply(fault) && !isOfRelease && cause.type !== "decode";
   const lines = [
-    `The machine fails ${describePlace(subject, fault)}`,
+    `The machine fails ${describePlace(given, fault)}:`,
     `  ${describeMismatch(fault)}`,
-    `Likely cause: ${describeCause(fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
-    ...describeChangedCommand(subject, fault),
-    ...mayLackField ? [`The snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`] : [],
+    `Likely cause: ${describeCause(given, fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
+    ...describeOtherCauses(given, fault),
   ];
   return new Error(lines.join("\n"), what.type === "differs" ? {} : { cause: what.error });
 }
 
-/** A field that the codec drops makes a correct `apply` fail in ways that point elsewhere. */
-function describeChangedCommand(subject: Checked, { position }: Fault): readonly string[] {
-  const { originals = [] } = subject.history;
-  if (position === 0 || originals.length === 0) return [];
-  const decoded = commandAt(subject, position);
-  const change = E.isLeft(decoded)
-    ? null
-    : findDifference(capture(originals[position - 1]).root, capture(decoded.right).root);
-  return change === null ? [] : [
+/** The warning about a comparison that the previous machine has ended. */
+export function describeEnd({ history }: Given, { error, position }: NonNullable<Comparison["end"]>): string {
+  if (position === 0) return `Nothing was compared with the previous machine, which cannot start: ${reasonOf(error)}`;
+  return `The comparison with the previous machine ends before ${
+    history.nameOf(position)
+  }, at which that machine fails. ` +
+    `That is expected at the command that switches to a release, or at a crash that it fixes. ` +
+    `The error is: ${shortened(reasonOf(error))}`;
+}
+
+/** The warning about a difference from a previous machine that has `fault`. */
+export function describeUnreliable(previous: Given, fault: Fault): string {
+  return `This machine differs from the previous one, but that proves nothing, because the previous one is not ` +
+    `deterministic ${describePlace(previous, fault)}: ${describeMismatch(fault)} ` +
+    "To look for changed rules, pass a previous machine in which only that is fixed.";
+}
+
+/** A codec's message may list every member of a union. */
+const MAX_REASON_CHARS = 200;
+
+function shortened(reason: string): string {
+  return reason.length > MAX_REASON_CHARS ? `${reason.slice(0, MAX_REASON_CHARS)}…` : reason;
+}
+
+/** What makes a correct `apply` fail in ways that point elsewhere. */
+function describeOtherCauses(given: Given, { cause, position }: Fault): readonly string[] {
+  const { history: { commands, start }, prepare } = given;
+  const change = position === 0 ? null : changeByCodec(given, position);
+  const mayLackInput = cause.type === "stop" && position > 0 && E.isRight(decodedAt(given, position));
+  const lines = [
+    change !== null &&
     `The commandCodec also changes command${change.path} from ${change.expected} to ${change.actual}, which may be the cause.`,
+    mayLackInput && prepare === undefined && commands[0].time !== undefined &&
+    "If the node has the option withTime, pass the same function to checkMachine.",
+    mayLackInput && start !== null &&
+    `The snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`,
   ];
+  return lines.filter((line) => line !== false);
 }
 
-function commandAt({ history, machine }: Checked, position: number): E.Either<string, unknown> {
-  const codec = logCodec("commandCodec", machine.commandCodec);
-  return E.flatten(E.tryCatch(() => codec.decode(history.commands[position - 1].data), String));
-}
-
-function describePlace(subject: Checked, { matched, position, what }: Fault): string {
-  const { nameOf, start } = subject.history;
-  if (position === 0) {
-    return start === null ? "in its initial state:" : `at the log's snapshot of entry ${start.index}:`;
-  }
+function describePlace(given: Given, { matched, position, what }: Fault): string {
+  const { nameOf, start } = given.history;
+  if (position === 0) return start === null ? "in its initial state" : `at the log's snapshot of entry ${start.index}`;
   const isExact = position - matched <= 1 || what.type === "throws";
-  if (!isExact) return `at a command from ${nameOf(matched + 1)} to ${nameOf(position)}:`;
-  const command = commandAt(subject, position);
-  const shown = E.isRight(command) ? `, ${show(capture(command.right).root)}` : "";
-  return `at ${nameOf(position)}${shown}:`;
+  if (!isExact) return `at a command from ${nameOf(matched + 1)} to ${nameOf(position)}`;
+  const command = preparedAt(given, position);
+  return `at ${nameOf(position)}${
+    E.isRight(command) ? `, ${show(capture(command.right).root, MAX_COMMAND_CHARS)}` : ""
+  }`;
 }
 
 function describeMismatch({ cause, what }: Fault): string {
@@ -84,6 +107,7 @@ function describeMismatch({ cause, what }: Fault): string {
       if (cause.type === "continued") {
         return `After a start from ${nameOfSnapshot(cause.snapshot)}, it throws ${what.error}`;
       }
+      if (cause.type === "release") return `Unlike the previous machine, it throws ${what.error}`;
       return `${what.isAlone ? "Only one of two copies" : "It"} throws ${what.error}`;
     case "codecFails":
       return `A snapshot fails: ${reasonOf(what.error)}`;
@@ -102,18 +126,21 @@ function nameOfSnapshot({ index, node }: RecordedSnapshot): string {
   return `the snapshot that node ${node} had at entry ${index}`;
 }
 
-function describeCause({ cause, what }: Fault): string {
+function describeCause(given: Given, fault: Fault): string {
+  const { cause, position, what } = fault;
   switch (cause.type) {
     case "clock":
-      return `apply reads the clock with ${listInWords(cause.functions)}. Put the time into the command instead.`;
+      return `${callerOf(given, position, "clock")} reads the clock with ${listInWords(cause.functions)}. ` +
+        `Put the time into the command instead${
+          given.history.commands[0].time === undefined ? "" : ", with withTime"
+        }.`;
     case "codecClock":
       return `the stateCodec reads the clock with ${
         listInWords(cause.functions)
       }, so nodes that restart at different times differ. Restore exactly what was saved, and expire data in apply, by a time in the command.`;
     case "random":
-      return `apply uses ${
-        listInWords(cause.functions)
-      }. Put the random value into the command, or derive it from the index.`;
+      return `${callerOf(given, position, "random")} uses ${listInWords(cause.functions)}. ` +
+        "Put the random value into the command, or derive it from the index.";
     case "outside":
       return "apply uses data outside the state, such as a counter, a cache, a shared constant that it updates, or a " +
         "clock or source of randomness that it has imported or saved. Keep that data in the state, or put it into the command.";
@@ -128,12 +155,11 @@ function describeCause({ cause, what }: Fault): string {
         "The stateCodec must restore every field with its type. A snapshot also makes two objects of one that is in " +
         "two places, may change the order of keys, and as JSON drops undefined fields and the sign of zero.";
     case "stop":
-      if (what.type === "throws" && what.error instanceof InvalidResult) {
-        return "apply is async, or one of its branches returns something else. Await outside data before you propose, and put it into the command.";
-      }
       return what.type === "throws"
-        ? "apply or the commandCodec does not handle this command, which would stop every node. Reject an invalid command in the reply."
+        ? describeThrow(given, position, what.error)
         : "the stateCodec cannot hold this state, which would stop a node at its next snapshot.";
+    case "release":
+      return `${describeChange(given, cause.previous, fault)} ${RELEASE_ADVICE}`;
     case "continued":
       return `apply needs something that the stored snapshots lack, so restarted nodes would stop or differ. ${RELEASE_ADVICE}`;
     case "recorded":
@@ -141,9 +167,45 @@ function describeCause({ cause, what }: Fault): string {
         return `the stateCodec no longer reads the snapshots that nodes have stored. ${RELEASE_ADVICE}`;
       }
       return cause.rival === undefined
-        ? "apply has changed since the log was recorded, or it used something other than the state and the command. " +
-          `Old and new nodes would differ. ${RELEASE_ADVICE}`
+        ? "initial, a codec or apply has changed since the log was recorded, for example by a new default. Or apply " +
+          "used something other than the state and the command. Old and new nodes would differ. " +
+          `The option previous finds the command. ${RELEASE_ADVICE}`
         : `the recorded replicas had diverged, because the snapshots of nodes ${cause.snapshot.node} and ${cause.rival.node} differ. ` +
           "They ran different code, or an apply that used something other than the state and the command.";
   }
+}
+
+const KEEP_DECODING = "Keep decoding it as before, and refuse such commands before you propose them.";
+
+function describeThrow(given: Given, position: number, error: unknown): string {
+  if (error instanceof InvalidResult) {
+    return "apply is async, or one of its branches returns something else. Await outside data before you propose, and put it into the command.";
+  }
+  if (position > given.history.recorded) {
+    return "apply or the commandCodec does not handle this command, which would stop every node. Reject an invalid command in the reply.";
+  }
+  if (E.isLeft(decodedAt(given, position))) {
+    return "the commandCodec refuses a command that the recorded release has accepted, which would stop every node " +
+      `that replays it. ${KEEP_DECODING} If no command can be decoded, the log may be that of another machine.`;
+  }
+  return "apply does not handle this command, which would stop every node. If the recorded release has thrown too, " +
+    "reject the command in the reply. If that release has applied it, this one must do the same.";
+}
+
+function describeChange(given: Given, previous: Given["machine"], { position, what }: Fault): string {
+  if (what.type === "codecFails") return "the stateCodec does not read the snapshots of the previous machine.";
+  if (position === 0) return "initial has changed, so a node that replays the log from its start would differ.";
+  const isLogged = position <= given.history.recorded;
+  if (what.type === "throws") {
+    return E.isLeft(decodedAt(given, position))
+      ? `the commandCodec refuses a command that the previous machine applies, so new nodes would stop. ${KEEP_DECODING}`
+      : "apply no longer handles a command that the previous machine applies, so new nodes would stop. " +
+        "It must give the same result as before, because rejecting the command would make nodes differ.";
+  }
+  const change = changeOfCodecs(given, previous, position);
+  const culprit = change === null
+    ? "apply has changed what this command does"
+    : `the commandCodec has changed: command${change.path} was ${change.expected}, and is now ${change.actual}`;
+  const switchHint = isLogged ? "" : " If this command is the switch, check it in a call without previous.";
+  return `${culprit}. Old and new nodes would differ, and a restart would rewrite acknowledged results.${switchHint}`;
 }

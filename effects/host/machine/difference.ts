@@ -1,7 +1,7 @@
 // Finds where two captured values differ. The order of keys is ignored, also in a `Map` or a `Set`, and so is the sign of
 // zero. If either matters to a machine, a later reply or state shows it.
 import { groupBy } from "../../runtime/group_by.ts";
-import { type Captured, Composite } from "./capture.ts";
+import { type Captured, Composite, haveSameKeys } from "./capture.ts";
 
 export interface Difference {
   /** As a program would write it, such as `.users.get("ada")[2]`. */
@@ -37,6 +37,7 @@ const MISSING = Symbol("missing");
 /** Members of a `Set` are matched by a hash of this many levels. Those that agree so far are matched in their order. */
 const HASH_DEPTH = 8;
 const MAX_SHOWN_CHARS = 80;
+const MAX_SHOWN_PARTS = 27;
 const MAX_SHOWN_STEPS = 20;
 
 /** Returns the difference with the shortest path, or null if the values are equal. */
@@ -89,7 +90,7 @@ function isSame(a: Captured, b: Captured): boolean {
 
 function pairValues(expected: Composite, actual: Composite, add: AddPair): void {
   const { access, keys, values } = expected;
-  if (keys.length === actual.keys.length && keys.every((key, i) => key === actual.keys[i])) {
+  if (haveSameKeys(keys, actual.keys)) {
     const shorter = Math.min(values.length, actual.values.length);
     for (let i = 0; i < shorter; i++) add(access, access === "index" ? i : keys[i], values[i], actual.values[i]);
     if (values.length > shorter) add(access, shorter, values[shorter], MISSING);
@@ -179,25 +180,26 @@ function stepOf({ access, key }: Pair): string {
 }
 
 /** Describes a captured value in one short line. */
-export function show(value: Captured): string {
+export function show(value: Captured, maxChars = MAX_SHOWN_CHARS): string {
   const text = showTo(value, 3);
-  return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
+  return text.length > maxChars ? `${text.slice(0, maxChars)}…` : text;
 }
 
 function showTo(value: Captured, depth: number): string {
-  if (typeof value === "string") return JSON.stringify(value.slice(0, MAX_SHOWN_CHARS));
+  if (typeof value === "string") {
+    return JSON.stringify(value.slice(0, MAX_SHOWN_CHARS)) + (value.length > MAX_SHOWN_CHARS ? "…" : "");
+  }
   if (!(value instanceof Composite)) return typeof value === "bigint" ? `${value}n` : String(value);
   const { access, keys, kind, members, text, values } = value;
   if (text !== "") return `${kind} ${text}`;
-  // Each part takes at least three characters with its comma, so `show` would drop any further ones.
-  const maxParts = Math.ceil(MAX_SHOWN_CHARS / 3);
   const showPart = (i: number): string => {
     if (access === "has") return showTo(keys[i], 0);
     return `${access === "index" ? "" : `${String(keys[i])}: `}${showTo(values[i], depth - 1)}`;
   };
   const parts = depth === 0 ? ["…"] : [
-    ...Array.from({ length: Math.min(values.length, maxParts) }, (_, i) => showPart(i)),
-    ...members.slice(0, maxParts).map((member) => showTo(member, depth - 1)),
+    ...Array.from({ length: Math.min(values.length, MAX_SHOWN_PARTS) }, (_, i) => showPart(i)),
+    ...members.slice(0, MAX_SHOWN_PARTS).map((member) => showTo(member, depth - 1)),
+    ...Math.max(values.length, members.length) > MAX_SHOWN_PARTS ? ["…"] : [],
   ];
   const name = kind === "Object" || kind === "Array" ? "" : `${kind} `;
   return access === "index" ? `${name}[${parts.join(", ")}]` : `${name}{${parts.join(", ")}}`;

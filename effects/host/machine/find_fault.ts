@@ -1,9 +1,11 @@
 // Finds the first command at which replicas of a machine would differ or stop, and the likely cause.
-import { captureView, Copy, differenceOf, rootOf, type Subject } from "./copy.ts";
+import { capture } from "./capture.ts";
+import { Copy, differenceOf, readView, rootOf, type Subject } from "./copy.ts";
 import { type Setting, waitForNextMillisecond } from "./environment.ts";
 import type { RecordedSnapshot } from "./history.ts";
 import { compareRecorded, continueRecorded } from "./recorded.ts";
 import {
+  isOfReply,
   type Mismatch,
   REFERENCE_SETTING,
   runCodecClocks,
@@ -16,7 +18,10 @@ import {
 } from "./runs.ts";
 
 export type Cause =
-  | { readonly type: "clock" | "codecClock" | "random"; readonly functions: readonly string[] }
+  /** `firstCall` is the position at which the machine has first called one of the `functions`. */
+  | { readonly type: "clock" | "random"; readonly functions: readonly string[]; readonly firstCall: number }
+  | { readonly type: "codecClock"; readonly functions: readonly string[] }
+  | { readonly type: "release"; readonly previous: Subject["machine"] }
   | { readonly type: "outside" | "decode" | "snapshot" | "stop" }
   | { readonly type: "continued"; readonly snapshot: RecordedSnapshot }
   /** `rival` is another node's snapshot of the same state, if the two differ. */
@@ -31,6 +36,9 @@ const OTHER_SETTING: Setting = { clock: "late", random: "high" };
 /** Each round of the search for the first faulty command divides the commands in question into this many parts. */
 const SEARCH_PARTS = 16;
 
+/** A round holds a captured state for each part. Beyond this many values in all, the error may name a range of commands. */
+const MAX_SEARCH_VALUES = 4_000_000;
+
 /** A random choice among a few values can look like the effect of a snapshot, but hardly this often in a row. */
 const CONFIRMATIONS = 8;
 const MAX_CONFIRMED_POSITION = 500;
@@ -42,9 +50,13 @@ export function findFault(subject: Subject): { readonly trace: Trace; readonly f
   // Every copy starts from a decoded state, so data that `decode` shares looks like data that `apply` keeps outside.
   const shared = fault?.cause.type === "outside" ? runDecodes(subject, trace) : null;
   if (shared !== null) return { trace, fault: { ...shared, cause: { type: "decode" } } };
+  const stateSize = [...trace.checkpoints.values()].reduce((max, { seen }) => Math.max(max, seen.size), 0);
   // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
   while (fault !== null && fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
     const { matched, position } = fault;
+    if (stateSize * Math.min(position - matched, SEARCH_PARTS) > MAX_SEARCH_VALUES) {
+      return { trace, fault: narrowWithoutSearch(subject, fault) };
+    }
     const step = Math.ceil((position - matched) / SEARCH_PARTS);
     const isCheckpoint = (at: number): boolean =>
       at <= matched ? trace.checkpoints.has(at) || at === matched : (at - matched) % step === 0;
@@ -55,10 +67,28 @@ export function findFault(subject: Subject): { readonly trace: Trace; readonly f
   return { trace, fault };
 }
 
+/** The first call of a clock or of a random function is usually the faulty one, which a single comparison can confirm. */
+function narrowWithoutSearch(subject: Subject, fault: Fault): Fault {
+  const { cause, matched, position } = fault;
+  const suspect = "firstCall" in cause && cause.firstCall > matched ? cause.firstCall : null;
+  if (suspect === position) return { ...fault, matched: position - 1 };
+  if (suspect !== null) {
+    const trace = runReference(subject, suspect, () => false);
+    const { mismatch } = runUnrestored(subject, trace, suspect, { ...REFERENCE_SETTING, ...settingOf(cause.type) });
+    if (mismatch !== null) return { ...mismatch, matched: mismatch.position - 1, cause };
+  }
+  return isOfReply(fault) ? { ...fault, matched: position - 1 } : { ...fault, matched: suspect ?? matched };
+}
+
+/** The part of `OTHER_SETTING` that shows a cause. */
+function settingOf(type: Cause["type"]): Partial<Setting> {
+  return type === "clock" ? { clock: OTHER_SETTING.clock } : { random: OTHER_SETTING.random };
+}
+
 /** Every copy starts from a snapshot of `initial`, so no comparison of copies would show what that snapshot loses. */
 function checkInitial(subject: Subject): Fault | null {
   if (subject.history.start !== null) return null;
-  const given = captureView(subject, subject.machine.initial);
+  const given = readView(subject, subject.machine.initial, capture);
   const difference = differenceOf(subject, rootOf(subject), given, new Copy(subject, REFERENCE_SETTING).look(), true);
   if (difference === null) return null;
   const what = { type: "differs", difference } as const;
@@ -93,18 +123,20 @@ function firstFault(subject: Subject, trace: Trace): Fault | null {
 /** Changes the clock and the random numbers together. Only if that matters, further runs show which of them does. */
 function faultOfSetting(subject: Subject, trace: Trace): Fault | null {
   waitForNextMillisecond();
-  const { called, mismatch } = runUnrestored(subject, trace, Infinity, OTHER_SETTING);
+  const { called, firstCalls, mismatch } = runUnrestored(subject, trace, Infinity, OTHER_SETTING);
   if (mismatch === null) return called.clock.size === 0 ? null : faultOfPresent(subject, trace);
   if (!isRepeatable(subject, trace, mismatch)) return { ...mismatch, cause: { type: "outside" } };
   const onlyClock = runUnrestored(subject, trace, mismatch.position, { ...REFERENCE_SETTING, clock: "late" });
   const type = onlyClock.mismatch === null ? "random" : "clock";
-  const functions = [...called[type]];
-  return { ...mismatch, cause: functions.length === 0 ? { type: "outside" } : { type, functions } };
+  const firstCall = firstCalls[type];
+  if (firstCall === undefined) return { ...mismatch, cause: { type: "outside" } };
+  return { ...mismatch, cause: { type, functions: [...called[type]], firstCall } };
 }
 
 function faultOfPresent(subject: Subject, trace: Trace): Fault | null {
-  const { called, mismatch } = runUnrestored(subject, trace, Infinity, { ...REFERENCE_SETTING, clock: "present" });
-  return mismatch && { ...mismatch, cause: { type: "clock", functions: [...called.clock] } };
+  const setting: Setting = { ...REFERENCE_SETTING, clock: "present" };
+  const { called, firstCalls: { clock: firstCall = 0 }, mismatch } = runUnrestored(subject, trace, Infinity, setting);
+  return mismatch && { ...mismatch, cause: { type: "clock", functions: [...called.clock], firstCall } };
 }
 
 /** A codec may read the clock, as for the time of saving, as long as the restored state is the same by every clock. */

@@ -1,17 +1,26 @@
 // What `checkMachine` runs a machine through. A *position* counts the commands of a history that have been applied.
-import type { Bytes, Entry, NodeId } from "../../../core/entry.ts";
+import type { Bytes, NodeId } from "../../../core/entry.ts";
 
 /** Commands without a gap between them, and the snapshots that real nodes have taken of their results. */
 export interface History {
   /** The snapshot on which the commands follow, or null if they follow on the initial state. */
-  readonly start: RecordedSnapshot | null;
-  readonly commands: readonly Entry[];
-  /** The commands as the test has given them, if a `commandCodec` has encoded them. */
-  readonly originals?: readonly unknown[];
+  readonly start: Pick<RecordedSnapshot, "index" | "data"> & { readonly node?: NodeId } | null;
+  readonly commands: readonly LoggedCommand[];
+  /** How many of the commands come from a real log. The test's own commands follow them. */
+  readonly recorded: number;
+  /** The test's own commands as it has given them, by position, if a `commandCodec` has encoded them. */
+  readonly originals?: ReadonlyMap<number, unknown>;
   /** By position. */
   readonly snapshots: ReadonlyMap<number, readonly RecordedSnapshot[]>;
   /** Names the command that leads to `position`, such as `commands[3]`. */
   readonly nameOf: (position: number) => string;
+}
+
+export interface LoggedCommand {
+  readonly index: number;
+  readonly data: Bytes;
+  /** The log time, which only a history of `startNode` has. */
+  readonly time?: number;
 }
 
 export interface RecordedSnapshot {

@@ -3,10 +3,10 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { capture } from "./capture.ts";
-import { type Checkpoint, Copy, type Subject } from "./copy.ts";
+import type { Checkpoint, Subject } from "./copy.ts";
 import { findDifference, findMissingField } from "./difference.ts";
 import type { RecordedSnapshot } from "./history.ts";
-import { compare, follow, type Mismatch, REFERENCE_SETTING, type Trace } from "./runs.ts";
+import { compare, follow, type Mismatch, restoredCopy, type Trace } from "./runs.ts";
 
 /** Running from every snapshot to the end would take quadratic time. The other runs end at the next snapshot. */
 const MAX_RUNS_TO_END = 8;
@@ -101,10 +101,4 @@ function recordedPoints({ history }: Subject, trace: Trace, end: number): readon
     const snapshots = all.filter((one, i) => i === all.findIndex(({ data }) => equalBytes(data, one.data)));
     return position > end || snapshots.length === 0 ? [] : [{ position, checkpoint, snapshots }];
   });
-}
-
-function restoredCopy(subject: Subject, snapshot: Bytes): Copy {
-  const copy = new Copy({ ...subject, history: { ...subject.history, start: null } }, REFERENCE_SETTING);
-  copy.restore(snapshot);
-  return copy;
 }

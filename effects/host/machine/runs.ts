@@ -1,6 +1,7 @@
 // Runs copies of a machine through a history. The first one, the *reference*, leaves a trace of its replies and of its
 // state at *checkpoints*. Each later copy differs from it in one way in which real replicas do, and must match that trace.
 import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
 import { type Checkpoint, Copy, type Subject, UnreadableState } from "./copy.ts";
@@ -40,6 +41,10 @@ export interface Mismatch {
     /** `isAlone` means that the other copy has applied this command without an error. */
     | { readonly type: "throws"; readonly error: unknown; readonly isAlone: boolean }
     | { readonly type: "codecFails"; readonly error: unknown };
+}
+
+export function isOfReply({ what }: Mismatch): boolean {
+  return what.type === "differs" && what.difference.path.startsWith("reply");
 }
 
 /** Runs the reference up to `end`. Without `isCheckpoint`, the budgets choose the checkpoints. */
@@ -90,13 +95,13 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
   return traceTo(end, null);
 }
 
-/** Runs a copy that takes no snapshot. `called` has the clocks and the sources of randomness that it has used. */
+/** Runs a copy that takes no snapshot. Also returns the clocks and the sources of randomness that it has used. */
 export function runUnrestored(
   subject: Subject,
   trace: Trace,
   end: number,
   setting: Setting,
-): { readonly mismatch: Mismatch | null; readonly called: Environment["called"] } {
+): { readonly mismatch: Mismatch | null } & Pick<Environment, "called"> & Pick<Copy, "firstCalls"> {
   const copy = new Copy(subject, setting);
   const mismatch = follow(
     copy,
@@ -112,6 +117,7 @@ export function runUnrestored(
   return {
     mismatch: isAlone ? { ...stop, what: { ...stop.what, isAlone } } : mismatch,
     called: copy.environment.called,
+    firstCalls: copy.firstCalls,
   };
 }
 
@@ -151,7 +157,7 @@ export function runCodecClocks(
  * order would fill a cache outside the state just as the reference did, and so would agree with it.
  */
 export function runLateStarts(subject: Subject, trace: Trace, end: number): Mismatch | null {
-  const copy = new Copy(subject, REFERENCE_SETTING);
+  const copy = new Copy(withoutStart(subject), REFERENCE_SETTING);
   let first: Mismatch | null = null;
   let until = end;
   for (const [position, { snapshot }] of [...trace.checkpoints].reverse()) {
@@ -185,6 +191,17 @@ export function runDecodes(subject: Subject, { checkpoints }: Trace): Mismatch |
   return what?.type === "differs" ? { position: 0, matched: 0, what } : null;
 }
 
+export function restoredCopy(subject: Subject, snapshot: Bytes): Copy {
+  const copy = new Copy(withoutStart(subject), REFERENCE_SETTING);
+  copy.restore(snapshot);
+  return copy;
+}
+
+/** Spares a copy the history's first snapshot, if it restores another one anyway. */
+function withoutStart(subject: Subject): Subject {
+  return { ...subject, history: { ...subject.history, start: null } };
+}
+
 /** Applies the commands after `start` up to `end`, compares their replies, and calls `check` at each checkpoint. */
 export function follow(
   copy: Copy,
@@ -195,7 +212,7 @@ export function follow(
 ): Mismatch | null {
   let matched = start;
   for (let position = start; position <= end; position++) {
-    const checkpoint = trace.checkpoints.get(position);
+    const checkpoint = position === 0 && copy.isPlain ? undefined : trace.checkpoints.get(position);
     const what = (position === start ? null : applyAndCompare(copy, trace, position)) ??
       (checkpoint === undefined ? null : check(checkpoint, position));
     if (what !== null) return { position, matched, what };
@@ -208,7 +225,7 @@ function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Mism
   const reply = copy.apply(position);
   if (E.isLeft(reply)) return { type: "throws", error: reply.left, isAlone: true };
   const expected = replies.get(position);
-  const difference = expected === undefined ? null : copy.compare("reply", expected, capture(reply.right));
+  const difference = expected === undefined ? null : copy.compare("reply", expected, reply.right);
   return difference && { type: "differs", difference };
 }
 

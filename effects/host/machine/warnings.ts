@@ -45,20 +45,18 @@ function describeHiddenField(subject: Subject, trace: Trace): string | null {
 
 /** Runs a copy on the commands as they were given, wherever the codec changes them. */
 function describeCommandCodec(subject: Subject, trace: Trace): string | null {
-  const { history: { commands, nameOf, originals = [] }, machine } = subject;
+  const { history: { commands, nameOf, originals = new Map() }, machine } = subject;
   const codec = logCodec("commandCodec", machine.commandCodec);
-  const changed = new Map<number, unknown>();
-  for (const [i, original] of originals.entries()) {
-    const decoded = orThrow("The command", codec.decode(commands[i].data));
-    if (findDifference(capture(original).root, capture(decoded).root) !== null) {
-      changed.set(commands[i].index, original);
-    }
-  }
+  const changed = new Map([...originals].filter(([position, original]) => {
+    const decoded = orThrow("The command", codec.decode(commands[position - 1].data));
+    return findDifference(capture(original).root, capture(decoded).root) !== null;
+  }));
   if (changed.size === 0) return null;
-  const apply: typeof machine.apply = (state, command, index) =>
-    machine.apply(state, changed.has(index) ? changed.get(index) : command, index);
-  const { commandCodec, initial, stateCodec } = machine;
-  const copy = new Copy({ ...subject, machine: { initial, apply, commandCodec, stateCodec } }, REFERENCE_SETTING);
+  const prepare: Subject["prepare"] = (decoded, position) => {
+    const command = changed.has(position) ? changed.get(position) : decoded;
+    return subject.prepare === undefined ? command : subject.prepare(command, position);
+  };
+  const copy = new Copy({ ...subject, prepare }, REFERENCE_SETTING);
   copy.restore(copy.replica.save()); // as after any codec, instances may have other internal fields
   const advice = "Unless that is intended, let it keep every field with its type.";
   try {

@@ -1,24 +1,46 @@
-// Tests a state machine of `startHost` on given commands, or on those of a message log. The runs that find a fault are in
-// `effects/host/machine/`; start at `check_history.ts`.
-import type { Bytes, Entry } from "../../../core/entry.ts";
-import { proposal } from "../../../core/entry.ts";
+// Tests a state machine on given commands, on those of a message log, or on a node's history. The runs that find a fault
+// are in `effects/host/machine/`; start at `check_history.ts`.
+import type { Bytes } from "../../../core/entry.ts";
 import { copyData } from "../../host/adapter/copy_data.ts";
 import { checkHistory } from "../../host/machine/check_history.ts";
-import type { Subject } from "../../host/machine/copy.ts";
-import type { History, RecordedSnapshot } from "../../host/machine/history.ts";
-import type { HostMachine } from "../../host/shell/api.ts";
+import type { Given } from "../../host/machine/copy.ts";
+import type { History, LoggedCommand } from "../../host/machine/history.ts";
+import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../../host/machine_types.ts";
 import { type Replica, replicaOf } from "../../host/shell/replica.ts";
 import { definedOptions, refuse } from "../../host/validate.ts";
+import type { NodeHistory } from "../../runtime/history/node_history.ts";
 import { reasonOf } from "../../runtime/problem.ts";
 import { committedHistories } from "./committed_histories.ts";
 
 /**
- * Tests that replicas of a machine of `startHost` would neither differ nor stop. It needs no cluster and no permission.
+ * Tests a machine of `stateMachineOf` on the `history` of a real node, which `readHistory` returns, and then on any
+ * `commands`. Pass the node's `withTime`. With `previous`, the deployed machine, it also finds a changed rule. The other
+ * signature describes the check. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
+ */
+export function checkMachine<State, Command, Reply, Decoded = Command>(
+  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
+  options:
+    & {
+      /** The test's own commands. They follow the history and get its last log time, or 0 without a history. */
+      readonly commands?: Iterable<NotInferred<Proposed<Command, Decoded>>>;
+      /** The function that the node passes to `stateMachineOf`. Default: `apply` gets the decoded command. */
+      readonly withTime?: (command: NotInferred<Decoded>, time: number) => NotInferred<Command>;
+      /** The deployed machine, whose replies and states must not change. Default: none. */
+      readonly previous?: PreviousMachine;
+      /** Selects the part of a state that is compared. Default: all of it. */
+      readonly view?: (state: State) => unknown;
+    }
+    & ({ readonly history: NodeHistory } | { readonly commands: unknown; readonly withTime: unknown })
+    & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown }),
+): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
+/**
+ * Tests that replicas of a machine would neither differ nor stop. It needs no cluster and no permission.
  *
  * It applies the `commands`, or the committed ones of a message `log`, to several copies of the machine: with other
  * clocks and random numbers, and after restoring snapshots. It compares their replies and states, and also compares the
  * state with each snapshot in the log, and continues from that snapshot. It warns on the console about what it could not
- * check. `view` selects the part of a state that is compared. Default: all of it.
+ * check. `view` selects the part of a state that is compared. Default: all of it. `previous` is the deployed machine,
+ * whose replies and states must not change.
  *
  * ```ts
  * import { assertEquals, assertThrows } from "@std/assert";
@@ -30,36 +52,41 @@ import { committedHistories } from "./committed_histories.ts";
  *
  * const dice: typeof sum = { initial: 0, apply: (total, n) => [total + n * Math.random(), null] };
  * assertThrows(() => checkMachine(dice, { commands: [1, 2, 3] }), Error, "Math.random()");
+ *
+ * const capped: typeof sum = { initial: 0, apply: (total, n) => [Math.min(total + n, 5), null] };
+ * assertThrows(() => checkMachine(capped, { commands: [1, 2, 3], previous: sum }), Error, "commands[2]");
  * ```
  *
  * @returns The final `state`, and the numbers of `commands` applied, of `restores` tried, and of the log's `snapshots`
  * that were compared with the result of commands.
  * @throws An error with the first faulty command, the difference and its likely cause. Also if there is no command.
  */
-export function checkMachine<State, Command, Reply>(
-  machine: HostMachine<State, Command, Reply>,
+export function checkMachine<State, Command, Reply, Decoded = Command>(
+  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
   options:
     & (
-      // Only the machine determines `Command`. TypeScript before 5.4 has no `NoInfer` to say that.
-      | { readonly commands: Iterable<[Command][Command extends unknown ? 0 : never]>; readonly log?: undefined }
+      | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
     )
-    & { readonly view?: (state: State) => unknown },
-): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number } {
+    & { readonly previous?: PreviousMachine; readonly view?: (state: State) => unknown },
+): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
+export function checkMachine(
+  untyped: object,
+  options: object,
+): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
+  const machine = untyped as Given["machine"];
   if (typeof machine?.apply !== "function") refuse("The machine", "an object with initial and apply", machine);
-  const { commands, log, view } = definedOptions(options, ["commands", "log", "view"]);
-  if ((commands === undefined) === (log === undefined)) throw new TypeError("Pass either the option commands or log.");
-  if (view !== undefined && typeof view !== "function") refuse("view", "a function", view);
-  if (log !== undefined && !isIterable(log)) refuse("log", "the text, the bytes or the lines of a message log", log);
-  const erased = { machine, view } as Pick<Subject, "machine" | "view">;
-  const replica = startReplica(erased.machine);
+  const { commands, history: stored, log, previous, view, withTime } = checkOptions(options);
+  const replica = startReplica(machine);
   const histories = log === undefined
-    ? [historyOf(commands, replica, machine.commandCodec !== undefined)]
+    ? [historyOf(stored, encodeCommands(commands ?? [], replica, machine.commandCodec !== undefined))]
     : committedHistories(log);
 
   const results = histories.map((history) => {
-    if (history.start !== null) requireReadable(history.start, replica);
-    return checkHistory({ ...erased, history });
+    if (history.start !== null) requireReadable(history.start, startReplica(machine));
+    const prepare: Given["prepare"] = withTime &&
+      ((command, position) => withTime(command, history.commands[position - 1].time ?? 0));
+    return checkHistory({ machine, view, history, prepare }, previous);
   });
   // A snapshot that precedes all commands says nothing about `apply`.
   const snapshots = sum(
@@ -72,21 +99,59 @@ export function checkMachine<State, Command, Reply>(
         "If these should, apply may keep its data outside the state, or update it after an await.",
     );
   }
-  if (log !== undefined && snapshots === 0) {
+  if (log !== undefined && snapshots === 0 && previous === undefined) {
     warnings.add(
       "The log has no snapshot after a command, so a changed apply would pass too. Record with a small snapshotEvery.",
     );
   }
   for (const warning of warnings) console.warn(`raftfold: checkMachine passes with a warning. ${warning}`);
   return {
-    state: results[results.length - 1].state as State,
+    state: results[results.length - 1].state,
     commands: sum(histories.map(({ commands }) => commands.length)),
     restores: sum(results.map(({ restores }) => restores)),
     snapshots,
   };
 }
 
-function startReplica(machine: Subject["machine"]): Replica {
+interface Options {
+  readonly commands?: Iterable<unknown>;
+  readonly history?: NodeHistory;
+  readonly log?: string | Bytes | Iterable<string>;
+  readonly previous?: Given["machine"];
+  readonly view?: Given["view"];
+  readonly withTime?: (command: unknown, time: number) => unknown;
+}
+
+function checkOptions(given: Options): Options {
+  const options = definedOptions(given, ["commands", "history", "log", "previous", "view", "withTime"]);
+  const { commands, history, log, previous, view, withTime } = options;
+  if ((commands === undefined && history === undefined) === (log === undefined)) {
+    throw new TypeError("Pass either the option commands or log. The option history may replace or precede commands.");
+  }
+  if (commands !== undefined && (typeof commands === "string" || !isIterable(commands))) {
+    refuse("commands", "an array or another iterable", commands);
+  }
+  if (history !== undefined && !isHistory(history)) refuse("history", "the result of readHistory", history);
+  if (log !== undefined && isHistory(log)) throw new TypeError("Pass the result of readHistory as the option history.");
+  if (log !== undefined && !isIterable(log)) refuse("log", "the text, the bytes or the lines of a message log", log);
+  if (previous !== undefined && (typeof previous?.apply !== "function" || !("initial" in previous))) {
+    refuse("previous", "a machine with initial and apply", previous);
+  }
+  if (view !== undefined && typeof view !== "function") refuse("view", "a function", view);
+  if (withTime !== undefined && typeof withTime !== "function") refuse("withTime", "a function", withTime);
+  if (withTime !== undefined && log !== undefined) {
+    throw new TypeError("A message log has no log time. Pass withTime together with the option history or commands.");
+  }
+  return options;
+}
+
+function isHistory(value: unknown): boolean {
+  const { commands, snapshot } = Object(value);
+  const hasData = (part: unknown): boolean => ArrayBuffer.isView(Object(part).data);
+  return Array.isArray(commands) && commands.every(hasData) && (snapshot === null || hasData(snapshot));
+}
+
+function startReplica(machine: Given["machine"]): Replica {
   try {
     return replicaOf(machine);
   } catch (cause) {
@@ -94,37 +159,56 @@ function startReplica(machine: Subject["machine"]): Replica {
   }
 }
 
-function requireReadable({ data, index, node }: RecordedSnapshot, replica: Replica): void {
+function requireReadable({ data, index, node }: NonNullable<History["start"]>, replica: Replica): void {
   try {
     replica.restore(data);
   } catch (cause) {
+    const owner = node === undefined ? "the node" : `node ${node}`;
     throw new Error(
-      `The machine cannot restore the snapshot that node ${node} had at entry ${index}: ${reasonOf(cause)}`,
+      `The machine cannot restore the snapshot that ${owner} had at entry ${index}: ${reasonOf(cause)}`,
       { cause },
     );
   }
 }
 
-function historyOf(commands: unknown, replica: Replica, hasCodec: boolean): History {
-  if (typeof commands === "string" || !isIterable(commands)) {
-    refuse("commands", "an array or another iterable", commands);
-  }
-  const originals: unknown[] = [];
-  const entries = Array.from(commands, (command, i): Entry => {
-    if (hasCodec) originals.push(copyData(command)); // `apply` may update it in place
+/** One of the test's own commands. `given` is a copy of it, unless plain JSON has encoded it. */
+interface OwnCommand {
+  readonly data: Bytes;
+  readonly given: readonly [command: unknown] | null;
+}
+
+function encodeCommands(commands: Iterable<unknown>, replica: Replica, hasCodec: boolean): readonly OwnCommand[] {
+  return Array.from(commands, (command, i) => {
+    const given = hasCodec ? [copyData(command)] as const : null; // `apply` may update it in place
     try {
-      return { ...proposal(replica.encode(command)), index: i + 1, term: 1 };
+      return { data: replica.encode(command), given };
     } catch (cause) {
       throw new Error(`A host would refuse commands[${i}]: ${reasonOf(cause)}`, { cause });
     }
   });
-  if (entries.length === 0) throw new TypeError("commands must have at least one command, got none.");
+}
+
+/** The test's `own` commands follow those of the node, if there is one. */
+function historyOf(node: NodeHistory | undefined, own: readonly OwnCommand[]): History {
+  const { commands: logged = [], snapshot = null } = node ?? {};
+  if (logged.length + own.length === 0) {
+    throw new TypeError(
+      node === undefined
+        ? "commands must have at least one command, got none."
+        : "The history has no command. It is a backup, or the node has received none since its last snapshot. " +
+          "Add the option commands, or use a copy of another node's directory.",
+    );
+  }
+  const last: Omit<LoggedCommand, "data"> = logged.at(-1) ?? snapshot ?? { index: 0 };
+  const recorded = logged.length;
   return {
-    start: null,
-    commands: entries,
-    originals,
+    start: snapshot,
+    commands: [...logged, ...own.map(({ data }, i) => ({ data, index: last.index + i + 1, time: last.time }))],
+    recorded,
+    originals: new Map(own.flatMap(({ given }, i) => given === null ? [] : [[recorded + i + 1, given[0]]])),
     snapshots: new Map(),
-    nameOf: (position) => `commands[${position - 1}]`,
+    nameOf: (position) =>
+      position <= recorded ? `entry ${logged[position - 1].index}` : `commands[${position - recorded - 1}]`,
   };
 }
 

@@ -19,7 +19,8 @@ const MIN_STAMP_TIME = Date.UTC(2000, 0);
 const MIN_REMEMBER_MS = 1_000;
 
 const OF_START_NODE = "it is a log of startNode, whose commands checkMachine cannot read. " +
-  "Pass the option commands, or record the same machine under startHost: see docs/guides/service.md#test-it.";
+  "Pass a copy of the node's data directory to readHistory, and its result as the option history: " +
+  "see docs/guides/service.md#turn-an-alarm-into-a-test.";
 
 /** What the nodes of one run have committed and saved, by index. */
 interface Run {
@@ -94,7 +95,7 @@ function historiesOf({ entries, snapshots }: Run, suffix: string): readonly Hist
     }
     if (first === null && end === 0) continue;
     const nameOf = (position: number): string => `entry ${commands[position - 1].index}${suffix}`;
-    histories.push({ start: first, commands, snapshots: byPosition, nameOf });
+    histories.push({ start: first, commands, recorded: commands.length, snapshots: byPosition, nameOf });
   }
   return histories;
 }

@@ -81,6 +81,6 @@ Deno.test("checkMachine says that it cannot read a recording of startNode, or it
   const files = Array.from(Deno.readDirSync(directory), ({ name }) => Deno.readFileSync(`${directory}/${name}`));
   const { out } = await runCommand("export", directory, "--to", "log");
   for (const log of [out, files.find(({ length }) => length > 100)!]) {
-    assertMatch(verdictOf(FIRST, { log }), /^fails.*cannot use this log: it is a log of startNode/);
+    assertMatch(verdictOf(FIRST, { log }), /^fails.*cannot use this log: it is a log of startNode.*readHistory/);
   }
 });

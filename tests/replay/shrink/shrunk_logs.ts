@@ -30,6 +30,7 @@ export async function shrunk(files: Files, label: string, ...options: readonly s
   if (!isFailing) {
     assertStringIncludes(err, "so test your storage with checkStorage", label);
     assertStringIncludes(err, "your state machine with checkMachine", label);
+    assertStringIncludes(err, "what readHistory returns", label);
     return null;
   }
 

@@ -1,0 +1,134 @@
+// Runs the previous release of a machine beside the checked one, as the nodes of a cluster do during a deploy.
+import type { Bytes } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import { capture } from "./capture.ts";
+import { Copy, type Given, type Subject } from "./copy.ts";
+import type { Fault } from "./find_fault.ts";
+import { compare, isOfReply, type Mismatch, REFERENCE_SETTING, restoredCopy } from "./runs.ts";
+
+export interface Comparison {
+  /** The first command at which only the checked machine throws, or else the first changed result. */
+  readonly fault: Fault | null;
+  /** Where the previous machine has failed, which ends the comparison. */
+  readonly end: Failure | null;
+}
+
+interface Failure {
+  readonly position: number;
+  readonly error: unknown;
+}
+
+/** The states are compared whenever their snapshots have cost at most this many bytes, and this many more per command. */
+const INITIAL_BUDGET_BYTES = 20_000_000;
+const BUDGET_BYTES_PER_COMMAND = 400;
+
+/** Each round of the search for the first changed state divides the commands in question into this many parts. */
+const SEARCH_PARTS = 8;
+
+/** No round begins that could take the search beyond this many bytes of snapshots. The error then names a range. */
+const MAX_SEARCH_BYTES = 500_000_000;
+
+/** Compares every reply, and the states as often as the budget allows. */
+export function compareReleases(given: Given, previous: Given["machine"]): Comparison {
+  const subject: Subject = { ...given, within: (_, work) => work(), uncompared: new Set() };
+  const releases = new Releases(subject, { ...subject, machine: previous });
+  const isWithinBudget = (position: number): boolean =>
+    releases.comparedBytes <= INITIAL_BUDGET_BYTES + position * BUDGET_BYTES_PER_COMMAND;
+  const { end, mismatch } = releases.run(given.history.commands.length, isWithinBudget);
+  const first = mismatch?.what.type === "differs" ? findFirst(releases, mismatch) : mismatch;
+  return { end, fault: first && { ...first, cause: { type: "release", previous } } };
+}
+
+/** A state may have changed long before a reply or a checkpoint shows it. */
+function findFirst(releases: Releases, known: Mismatch): Mismatch {
+  const limit = releases.comparedBytes + MAX_SEARCH_BYTES;
+  let found = known;
+  while (found.position - found.matched > 1) {
+    const { matched, position } = found;
+    if (releases.comparedBytes + SEARCH_PARTS * releases.stateBytes > limit) {
+      return isOfReply(known) ? { ...known, matched: known.position - 1 } : found;
+    }
+    const step = Math.ceil((position - matched) / SEARCH_PARTS);
+    const closer = releases.run(position, (at) => at > matched && (at - matched) % step === 0).mismatch;
+    if (closer === null) break; // one of the machines is not deterministic
+    found = { ...closer, matched: Math.max(matched, closer.matched) };
+    if (found.position - found.matched >= position - matched) break;
+  }
+  return found;
+}
+
+class Releases {
+  /** The size of the largest snapshot so far. */
+  stateBytes: number;
+  /** The total size of the snapshots that have been restored at a start or compared, as a measure of the work. */
+  comparedBytes = 0;
+  readonly #next: Subject;
+  readonly #previous: Subject;
+
+  constructor(next: Subject, previous: Subject) {
+    this.#next = next;
+    this.#previous = previous;
+    this.stateBytes = next.history.start?.data.length ?? 0;
+  }
+
+  /** Applies the commands up to `last` to both machines. After a difference, it only looks for a throw. */
+  run(last: number, isCheckpoint: (position: number) => boolean): { mismatch: Mismatch | null; end: Failure | null } {
+    const { start } = this.#next.history;
+    this.comparedBytes += start?.data.length ?? 0;
+    const started = E.tryCatch(() => new Copy(this.#previous, REFERENCE_SETTING), (error) => error);
+    if (E.isLeft(started)) return { mismatch: null, end: { position: 0, error: started.left } };
+    const [old, next] = [started.right, new Copy(this.#next, REFERENCE_SETTING)];
+    let mismatch: Mismatch | null = null;
+    let matched = 0;
+    const endAt = (position: number, error: unknown): ReturnType<Releases["run"]> => {
+      const end = { position, error };
+      if (mismatch !== null || matched >= position - 1) return { mismatch, end };
+      // The previous machine may have changed its state before it threw, so the last comparison needs a new run.
+      const earlier = this.run(position - 1, () => false);
+      return {
+        mismatch: earlier.mismatch && { ...earlier.mismatch, matched },
+        end: earlier.end ?? end,
+      };
+    };
+    // Both start from the same snapshot, if there is one.
+    for (let position = start === null ? 0 : 1; position <= last; position++) {
+      if (position > 0) {
+        const oldReply = old.apply(position);
+        if (E.isLeft(oldReply)) return endAt(position, oldReply.left);
+        const expected = capture(mismatch === null ? oldReply.right : null);
+        const reply = next.apply(position);
+        if (E.isLeft(reply)) {
+          const what = { type: "throws", error: reply.left, isAlone: true } as const;
+          return { mismatch: { position, matched, what }, end: null };
+        }
+        if (mismatch === null) {
+          const difference = next.compare("reply", expected, reply.right);
+          if (difference !== null) mismatch = { position, matched, what: { type: "differs", difference } };
+        }
+      }
+      if (mismatch !== null || !(position === 0 || position === last || isCheckpoint(position))) continue;
+      const snapshot = E.tryCatch(() => old.replica.save(), (error) => error);
+      if (E.isLeft(snapshot)) return endAt(position, snapshot.left);
+      const what = this.#compareStates(snapshot.right, next);
+      if (what === null) matched = position;
+      else mismatch = { position, matched, what };
+    }
+    return { mismatch, end: null };
+  }
+
+  /**
+   * A release may hold an equal state in other classes or collections. So the checked machine restores both snapshots, as
+   * a new node would restore that of an old one.
+   */
+  #compareStates(oldSnapshot: Bytes, next: Copy): Mismatch["what"] | null {
+    this.comparedBytes += oldSnapshot.length;
+    this.stateBytes = Math.max(this.stateBytes, oldSnapshot.length);
+    return compare(() => {
+      const snapshot = next.replica.save();
+      if (equalBytes(snapshot, oldSnapshot)) return null;
+      const old = restoredCopy(this.#next, oldSnapshot);
+      return restoredCopy(this.#next, snapshot).differenceFrom({ seen: old.look(), snapshot: oldSnapshot });
+    });
+  }
+}
