@@ -23,9 +23,12 @@ function kindOf(code: string): Kind {
   return /\bstartJob\(/.test(code) ? "workers" : "program";
 }
 
-/** Every `ts` block. */
+/** Its blocks are the files of one project, which `service_landing_test.ts` compiles and runs. */
+const SERVICE_GUIDE = "docs/guides/service.md";
+
+/** Every `ts` block that is a whole program. */
 export function readExamples(): { place: string; code: string; kind: Kind }[] {
-  return readPages().flatMap(({ path, text }) =>
+  return readPages().filter(({ path }) => path !== SERVICE_GUIDE).flatMap(({ path, text }) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split("\n").length}`,
       code,

@@ -1,113 +1,170 @@
-// Runs the programs of docs/guides/service.md as real processes.
-import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { fileURLToPath } from "node:url";
+// Compiles the programs of docs/guides/service.md, and runs them as real processes.
+import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "../../effects/testing/processes/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
-import { ROOT } from "./manual.ts";
-import { find } from "./programs.ts";
+import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
 
-const IDS = [1, 2, 3];
-const pathOf = (file: string): string => fileURLToPath(new URL(file, ROOT));
-const CONFIG = `--config=${pathOf("deno.json")}`;
+const bidOn = (lot: number, amount: unknown): string => `/bid?lot=${lot}&bidder=ann&amount=${amount}`;
 
-async function succeed(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
-  const { code, stderr, stdout } = await runProcess(program, args, { cwd });
-  assertEquals(code, 0, stdout + stderr);
-  return stdout + stderr;
+/** Runs a test file in Deno and Node. Returns the output of each. */
+async function runTests(cwd: string, file: string, expectedCode: number): Promise<string[]> {
+  const commands = [[Deno.execPath(), "test", "-R", CONFIG, "--no-check", file]];
+  if (await hasNode()) commands.push(["node", "--test", await bundleForNode(cwd, file)]);
+  return await Promise.all(commands.map(async ([program, ...args]) => {
+    const { code, stderr, stdout } = await runProcess(program, args, { cwd });
+    assertEquals(code, expectedCode, stdout + stderr);
+    return stdout + stderr;
+  }));
 }
 
-function bundleForNode(cwd: string, file: string): Promise<string> {
-  return succeed(cwd, Deno.execPath(), "bundle", CONFIG, "--platform=deno", `--output=node/${file}`, file);
-}
-
-landingTest("the service guide's tests pass without a warning, in Deno and Node", async () => {
+landingTest("the service guide is strict TypeScript, and its test passes without a warning", async () => {
   const cwd = saveServiceGuide();
-  const output = await succeed(cwd, Deno.execPath(), "test", CONFIG, "--no-check", "auction.test.mjs");
-  assertStringIncludes(output, "2 passed");
-  assertEquals(output.match(/raftfold:.*/g), null);
-  if (await find(["node"]) === undefined) return;
-  await bundleForNode(cwd, "auction.test.mjs");
-  assertStringIncludes(await succeed(cwd, "node", "--test", "node/auction.test.mjs"), "pass 2");
-});
-
-landingTest("the service guide's servers retry, push changes, upgrade and restore, in Deno and Node", async () => {
-  const ports = freeAddresses(9).map((address) => Number(address.split(":")[1]));
-  const [peers, clients, monitors] = [ports.slice(0, 3), ports.slice(3, 6), ports.slice(6)];
-  const cwd = saveServiceGuide((server) =>
-    server.replace("7001 + i", `[${peers}][i]`).replace("7000 + id", `[${peers}][id - 1]`)
-      .replace("8000 + id", `[${clients}][id - 1]`).replace("9000 + id", `[${monitors}][id - 1]`)
-      .replace("state.lots[lot] ?? null", "state.lots[lot] ?? state") // shows the switch
-  );
-  await succeed(cwd, "sh", pathOf("docs/deploy/make-secrets.sh"), "secrets");
-  const hasNode = await find(["node"]) !== undefined;
-  if (hasNode) await Promise.all(["server.mjs", "server2.mjs"].map((file) => bundleForNode(cwd, file)));
-  const raftfold = (line: string) =>
-    succeed(cwd, Deno.execPath(), "run", "-A", CONFIG, pathOf("effects/cli.ts"), ...line.split(" "));
-  const children: Deno.ChildProcess[] = [];
-  const start = async (id: number, file: string) => {
-    children[id] = id === 3 && hasNode
-      ? spawnProcess("node", [`node/${file}`, `${id}`], { cwd })
-      : spawnProcess(Deno.execPath(), ["run", "-A", CONFIG, file, `${id}`], { cwd });
-    await retry(monitors[id - 1], "/ready");
-  };
-  const stop = async (id: number) => {
-    children[id].kill("SIGTERM");
-    assertEquals((await children[id].status).code, 0);
-  };
-  const get = async (id: number, lot: number) => JSON.parse(await retry(clients[id - 1], `/lot?lot=${lot}`));
-  const post = async (id: number, path: string, key = path) =>
-    JSON.parse(await retry(clients[id - 1], path, { method: "POST", headers: { "idempotency-key": key } }));
-
-  await Promise.all(IDS.map((id) => start(id, "server.mjs")));
-  const lot = await post(1, "/open?seconds=600");
-  const bid = (amount: unknown, on = lot): string => `/bid?lot=${on}&bidder=ann&amount=${amount}`;
-  const watches = clients.map((port) => watchAmounts(port, lot));
-  for (const watch of watches) assertEquals((await watch.next()).value, 0);
-  for (const id of IDS) assertEquals(await post(id, bid(5)), "accepted");
-  for (const watch of watches) assertEquals((await watch.next()).value, 5);
-  for (const watch of watches) await watch.return();
-  assertEquals(await post(3, bid(5), "another key"), "too low");
-  assertEquals((await post(3, bid("much"))).reason, "InvalidRequest");
-  assertEquals(await post(2, bid(5, await post(3, "/open?seconds=0"))), "closed");
-  assertGreater((await get(3, lot)).endsAt, Date.now());
-
-  for (const id of IDS) {
-    assertEquals((await get(id, 0)).version, undefined);
-    await stop(id);
-    assertEquals(await post(id % 3 + 1, bid(10 + id)), "accepted");
-    await start(id, "server2.mjs");
+  await succeed(cwd, Deno.execPath(), "check", CONFIG, ...Array.from(Deno.readDirSync(cwd), ({ name }) => name));
+  for (const output of await runTests(cwd, "auction_test.ts", 0)) {
+    assertMatch(output, /1 passed|pass 1/);
+    assertEquals(output.match(/raftfold:.*/g), null);
   }
-  await waitFor("the switch", async () => (await get(1, 0)).version === 2);
-  await post(1, bid(20));
-  for (const id of IDS) assertEquals((await get(id, 0)).bids, 1);
-
-  await raftfold(`backup auction.backup --http localhost:${monitors[2]} --token-file secrets/token`);
-  await Promise.all(IDS.map(stop));
-  await Deno.remove(`${cwd}/data`, { recursive: true });
-  const cluster = IDS.map((id) => `${id}=127.0.0.1:${peers[id - 1]}`).join();
-  await Promise.all(
-    IDS.map((id) => raftfold(`restore auction.backup --new-cluster --id ${id} --cluster ${cluster} --data data/${id}`)),
-  );
-  await Promise.all(IDS.map((id) => start(id, "server2.mjs")));
-  assertEquals((await get(2, lot)).amount, 20);
-  await Promise.all(IDS.map(stop));
 });
 
-/** Repeats a request after a 503 or a lost connection, as the guide says. */
-function retry(port: number, path: string, init?: RequestInit): Promise<string> {
-  return waitFor(`${path} on port ${port}`, async () => {
-    const response = await fetch(`http://127.0.0.1:${port}${path}`, init).catch(() => null);
-    const text = await response?.text();
-    return response?.status !== 503 && text;
+landingTest(
+  "the service guide's servers retry, push changes, upgrade, notify and restore, in Deno and Node",
+  async () => {
+    // A read of a missing lot shows the whole state.
+    const cluster = await serviceCluster((server) =>
+      server.replace("state.lots[lot] ?? null", "state.lots[lot] ?? state")
+    );
+    const { clients, cwd, get, monitors, peers, post, raftfold, start, stop } = cluster;
+    await Promise.all(IDS.map((id) => start(id, "server.ts")));
+    const lot = await post(1, "/open?seconds=600");
+    const watches = clients.map((port) => watchAmounts(port, lot));
+    for (const watch of watches) assertEquals((await watch.next()).value, 0);
+    for (const id of IDS) assertEquals(await post(id, bidOn(lot, 5)), "accepted");
+    for (const watch of watches) assertEquals((await watch.next()).value, 5);
+    for (const watch of watches) await watch.return();
+    assertEquals(await post(3, bidOn(lot, 5), "another key"), "too low");
+    assertEquals((await post(3, bidOn(lot, "much"))).reason, "InvalidRequest");
+    const ended = await post(3, "/open?seconds=0");
+    assertEquals(await post(2, bidOn(ended, 5)), "closed");
+    assertGreater((await get(3, lot)).endsAt, Date.now());
+
+    await succeed(cwd, "cp", "-r", "data/1", "copy");
+    for (const output of await runTests(cwd, "release_test.ts", 0)) assertMatch(output, /2 passed|pass 2/);
+    for (const id of IDS) {
+      assertEquals((await get(id, 0)).bids, undefined);
+      await stop(id);
+      assertEquals(await post(id % 3 + 1, bidOn(lot, 10 + id)), "accepted");
+      await start(id, "server2.ts");
+    }
+    await waitFor("the switch", async () => (await get(1, 0)).bids === 0);
+    await post(1, bidOn(lot, 20));
+    for (const id of IDS) assertEquals((await get(id, 0)).bids, 1);
+
+    await raftfold(`backup auction.backup --http localhost:${monitors[2]} --token-file secrets/token`);
+    await Promise.all(IDS.map(stop));
+    await Deno.remove(`${cwd}/data`, { recursive: true });
+    const members = IDS.map((id) => `${id}=127.0.0.1:${peers[id - 1]}`).join();
+    await Promise.all(
+      IDS.map((id) =>
+        raftfold(`restore auction.backup --new-cluster --id ${id} --cluster ${members} --data data/${id}`)
+      ),
+    );
+
+    // The billing service fails at first, so the sale must be sent again.
+    const sales: (readonly [string | null, number])[] = [];
+    await using billing = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
+      sales.push([request.headers.get("idempotency-key"), (await request.json()).amount]);
+      return new Response(null, { status: sales.length === 1 ? 500 : 200 });
+    });
+    await Promise.all(
+      IDS.map((id) => start(id, "server3.ts", { BILLING_URL: `http://127.0.0.1:${billing.addr.port}` })),
+    );
+    assertEquals((await get(2, lot)).amount, 20);
+    let attempts = 0;
+    const sold = await waitFor("a bid before the lot's end", async () => {
+      const brief = await post(1, "/open?seconds=1", `brief ${++attempts}`);
+      return await post(1, bidOn(brief, 7)) === "accepted" && brief;
+    });
+    await waitFor("the delivery", async () => sales.length >= 2 && (await get(3, 0)).outbox.length === 0);
+    assertEquals(sales.slice(0, 2), [[`lot-${sold}`, 7], [`lot-${sold}`, 7]]);
+    assertEquals(Object.keys((await get(3, 0)).lots), [`${lot}`]);
+    await Promise.all(IDS.map(stop));
+  },
+);
+
+landingTest("the service guide's mistake raises an alarm, fails its test, and passes after the fix", async () => {
+  const { cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
+    server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the wait for the alarm
+  );
+  const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);
+  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct.replace("command.time +", "Date.now() +"));
+  await Promise.all(IDS.map((id) => start(id, "server.ts")));
+  let opened = 0;
+  const hasAlarm = (id: number): boolean => logs[id].some((line) => /Integrity problem.*readHistory/.test(line));
+  // The nodes may apply one command in the same millisecond, but not all of them.
+  const alarmed = await waitFor("the alarm", async () => {
+    await post(1, "/open?seconds=600", `open ${++opened}`);
+    return IDS.find(hasAlarm) ?? false;
   });
-}
+  await succeed(cwd, "cp", "-r", `data/${alarmed}`, "incident");
+  for (const output of await runTests(cwd, "incident_test.ts", 1)) {
+    assertMatch(output, /fails at entry \d+, \{type: "open".*\.endsAt is .*apply reads the clock with Date\.now/s);
+  }
+
+  await stop(1);
+  assertEquals((await (await launch(1, "server.ts")).exited).code, 1); // `strictReplay`
+  assert(hasAlarm(1), logs[1].join("\n"));
+
+  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
+  await runTests(cwd, "incident_test.ts", 0);
+  assertEquals(await get(2, 0), null);
+  await Promise.all([2, 3].map(stop));
+});
+
+// nginx has no `--version`, which `find` needs.
+const hasNginx = runsReleaseTests && await runProcess("nginx", ["-v"]).then(({ success }) => success, () => false);
+
+testsIf(hasNginx, RELEASE)("the service guide's changes pass nginx, and resume after a restart", async () => {
+  const { clients, cwd, post, start, stop } = await serviceCluster();
+  await Promise.all(IDS.map((id) => start(id, "server.ts")));
+  const lot = await post(1, "/open?seconds=600");
+  const [proxy] = freeAddresses(1);
+  const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((use) =>
+    `${use}_temp_path ${cwd}/${use};`
+  );
+  Deno.writeTextFileSync(
+    `${cwd}/nginx.conf`,
+    `daemon off; master_process off; pid ${cwd}/nginx.pid; events {}
+    http { ${temporary.join(" ")} access_log ${cwd}/access.log;
+      server { listen ${proxy}; location / { proxy_pass http://127.0.0.1:${clients[0]}; } } }`,
+  );
+  spawnProcess("nginx", ["-p", cwd, "-e", `${cwd}/error.log`, "-c", `${cwd}/nginx.conf`]);
+  Deno.writeTextFileSync(
+    `${cwd}/browser.ts`,
+    `import { follow } from "./follow.ts";
+    follow("http://${proxy}/changes?lot=${lot}", (lot) => Deno.writeTextFileSync("shown", JSON.stringify(lot)));`,
+  );
+  Deno.writeTextFileSync(`${cwd}/shown`, "");
+  spawnProcess(Deno.execPath(), ["run", "-A", CONFIG, "browser.ts"], { cwd });
+  const until = (file: string, text: string) =>
+    waitFor(`${text} in ${file}`, () => Deno.readTextFileSync(`${cwd}/${file}`).includes(text));
+  await until("shown", '"amount":0');
+  await post(2, bidOn(lot, 5));
+  await until("shown", '"amount":5');
+  await stop(1);
+  await until("access.log", " 502 ");
+  await post(2, bidOn(lot, 6));
+  await start(1, "server.ts");
+  await until("shown", '"amount":6');
+  await Promise.all(IDS.map(stop));
+});
 
 async function* watchAmounts(port: number, lot: number): AsyncGenerator<number, void> {
-  const { body } = await fetch(`http://127.0.0.1:${port}/changes?lot=${lot}`);
+  const { body, headers } = await fetch(`http://127.0.0.1:${port}/changes?lot=${lot}`);
+  assertStringIncludes(headers.get("x-accel-buffering") ?? "", "no");
   for await (const line of body!.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
     if (line !== "") yield JSON.parse(line.slice("data: ".length)).amount;
   }
