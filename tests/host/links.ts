@@ -10,6 +10,8 @@ export interface LinkOptions {
   readonly copies?: number;
   /** A message is dropped while this many bytes wait for the link. */
   readonly queueBytes?: number;
+  /** Whether all messages of one sender share one link. */
+  readonly isUplinkShared?: boolean;
 }
 
 /** Returns the traffic so far, which changes as the cluster runs. No link carries anything before `pausedUntil`. */
@@ -25,7 +27,7 @@ export function connect(cluster: HostCluster, options: LinkOptions) {
     traffic.bytes += bytes;
     traffic.largest = Math.max(traffic.largest, bytes);
     if (message.type === "Part") traffic.parts++;
-    const link = `${message.from} ${message.to}`;
+    const link = options.isUplinkShared ? `${message.from}` : `${message.from} ${message.to}`;
     const startsAt = Math.max(freeAt.get(link) ?? 0, clock.now(), traffic.pausedUntil);
     if ((startsAt - clock.now()) * bytesPerMs > queueBytes) return [];
     freeAt.set(link, startsAt + bytes / bytesPerMs);

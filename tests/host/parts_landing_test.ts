@@ -32,7 +32,7 @@ async function sendSnapshot(bytes: number, link: LinkOptions, seed = 1) {
   const time = (cluster.clock.now() - start) / (bytes / (125 * link.megabits));
   await cluster.clock.advance(2_000);
   assertEquals([cluster.leader()?.id, follower.node.term], [id, term]);
-  return { time, traffic: traffic.bytes / bytes };
+  return { ms: time * bytes / (125 * link.megabits), time, traffic: traffic.bytes / bytes };
 }
 
 landingTest("parts: a snapshot of 50 MB takes at most 1.5 times the link's minimum with 10 % loss", async () => {
@@ -48,6 +48,23 @@ landingTest("parts, PART-3 and PART-4: a slow or reordering link gets no copies,
     const { time, traffic } = await sendSnapshot(2e6, link);
     assertLess(time, 1.3, `${link.megabits} Mbit/s`);
     assertLess(traffic, 1.1, `${link.megabits} Mbit/s`);
+  }
+});
+
+landingTest(
+  "parts, PART-3: a snapshot of 5 MB takes at most 5 s on a fast link with a round trip of 400 ms",
+  async () => {
+    assertLess((await sendSnapshot(5e6, { megabits: 100, latencyMs: [200, 200] })).ms, 5_000);
+  },
+);
+
+landingTest("parts, PART-3: transfers to four peers over one slow uplink cause no election", async () => {
+  for (const latency of [10, 200]) {
+    await using cluster = await HostCluster.ledBy1([1, 2, 3, 4, 5], { ...HEALTHY, machine: COUNTER });
+    const { term } = cluster.host(1).node;
+    connect(cluster, { megabits: 1.5, latencyMs: [latency, latency], isUplinkShared: true });
+    right(await cluster.until(cluster.host(1).propose("x".repeat(300_000), { timeoutMs: 30_000 })));
+    assertEquals([...cluster.running.values()].map(({ node }) => node.term), Array(5).fill(term));
   }
 });
 

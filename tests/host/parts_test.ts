@@ -97,7 +97,7 @@ Deno.test("parts, PART-5: a receiver that has lost parts says so, which ends the
     json,
   });
   for (const isRunning of [true, false]) {
-    const [, [response]] = stepPartReceiver([], parts[0] as Part);
+    const [, [response]] = stepPartReceiver([], parts.at(-1) as Part);
     [sender, parts] = stepPartSender(sender, response as PartSenderInput);
     assertEquals(sender.transfer !== null, isRunning);
   }
@@ -172,4 +172,17 @@ Deno.test("parts: none is sent without the option or for a message that fits, an
     TypeError,
     "maxMessageBytes must be a number of at least 1024",
   );
+});
+
+Deno.test("parts: the parts of two starts of one node are never joined", () => {
+  const first = { ...PART, length: 400 };
+  const [receiver] = stepPartReceiver([], first);
+  const [, outbox] = stepPartReceiver(receiver, { ...first, sender: "restarted", offset: 200 });
+  assertEquals(outbox.map(({ type }) => type), ["PartResponse"]);
+});
+
+Deno.test("parts, PART-1: a command that doubles in size as JSON does not exceed the limit", async () => {
+  await using cluster = await HostCluster.ledBy1([1, 2], { maxMessageBytes: 10_000, machine: COUNTER, forward: true });
+  for (const id of [1, 2]) right(await cluster.until(cluster.host(id).propose('"'.repeat(3_000))));
+  for (const message of cluster.sent) assertLessOrEqual(JSON.stringify(message).length, 10_000);
 });

@@ -10,6 +10,7 @@
 // PART-2. Each peer has one transfer at a time. Later appends, snapshots and batches of commands wait, and are joined for the
 //         next one. Everything else overtakes, and a tick's heartbeats leave before its repeated parts.
 // PART-3. The number of unacknowledged parts follows the delay of the answers, so that heartbeats never wait long on the link.
+//         The delay of a small first part is the link's distance. Only what exceeds it counts as congestion.
 // PART-4. A part is repeated after a time that follows that delay. Being overtaken is not enough.
 // PART-5. Both sides are patient, because a link may pause. A receiver that has lost acknowledged parts says so.
 // PART-6. A receiver's memory is bounded, whatever arrives.

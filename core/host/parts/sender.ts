@@ -1,13 +1,30 @@
 // The side that sends parts to one peer, as a reducer. protocol.ts has the rules.
-import { MAX_SILENT_TIMEOUTS, type Part, type PartResponse, type TransferHeader } from "./protocol.ts";
+import {
+  MAX_SILENT_TIMEOUTS,
+  MIN_MESSAGE_BYTES,
+  type Part,
+  type PartResponse,
+  type TransferHeader,
+} from "./protocol.ts";
 import { endOfPart, utf8Length } from "./sizes.ts";
 
 /** A part must cross the link in half an election timeout. By default, this size needs about 0.5 Mbit/s. */
 const MAX_PART_BYTES = 32 * 2 ** 10;
 /** The JSON of a part without its text, with room for the largest numbers. */
 const ENVELOPE_BYTES = 256;
-const INITIAL_WINDOW = 2;
+/** The first part of a transfer is so small that its delay shows the link's distance, whatever the link's speed. */
+const FIRST_PART_BYTES = MIN_MESSAGE_BYTES;
+/** Transfers to all peers begin at once, and may share one slow uplink. */
+const INITIAL_WINDOW = 1;
 const MAX_WINDOW = 32;
+/** The longest round trip that counts as distance, in election timeouts. The rest of a delay counts as congestion. */
+const MAX_DISTANCE = 1 / 2;
+/** The window shrinks if a part has waited this long in the link's queue, in election timeouts. */
+const MAX_QUEUE_DELAY = 1 / 3;
+/** The weight of a new measurement in the usual delay. */
+const DELAY_WEIGHT = 1 / 4;
+/** A part is repeated after this multiple of the usual delay. */
+const REPEAT_FACTOR = 1.5;
 /** Waiting messages are joined up to this length. None of them is delivered before the last one has arrived. */
 const MAX_JOINED_LENGTH = 4 * 2 ** 20;
 /** Further messages are dropped while this many wait, or while they have this length. */
@@ -21,7 +38,7 @@ export interface PartSender {
   readonly transfer: Transfer | null;
   /** The JSON of the messages that wait for the end of the transfer (PART-2). */
   readonly waiting: readonly string[];
-  /** The number of parts that may be unacknowledged (PART-3). */
+  /** The number of parts that may be unacknowledged, besides the small first one (PART-3). 1 <= windowSize <= MAX_WINDOW. */
   readonly windowSize: number;
   /** The usual number of ticks until a part is acknowledged. */
   readonly delay: number;
@@ -36,6 +53,8 @@ interface Transfer {
   readonly inFlight: readonly SentPart[];
   /** The tick of the last acknowledgement, or of the start. */
   readonly movedAt: number;
+  /** The least number of ticks in which a part has been acknowledged. distance <= MAX_DISTANCE * electionTick. */
+  readonly distance: number;
 }
 
 interface SentPart {
@@ -92,17 +111,31 @@ export function isMoving({ electionTick, ticks, transfer }: PartSender): boolean
 }
 
 function sendNext(state: PartSender): SenderStep {
-  const { header, maxMessageBytes, ticks, transfer, waiting } = state;
+  const { electionTick, header, ticks, transfer, waiting } = state;
   if (transfer !== null) return fillWindow(state, transfer);
-  // Many messages that each fit would still delay the heartbeats, so they must fit together.
-  if (lengthOf(waiting) <= maxMessageBytes && utf8Length(waiting.join("")) <= maxMessageBytes) {
-    return [{ ...state, waiting: [] }, waiting.map((json) => ({ type: "Whole", json }))];
-  }
+  if (maySendWhole(state)) return [{ ...state, waiting: [] }, waiting.map((json) => ({ type: "Whole", json }))];
   const count = countJoined(waiting);
   return fillWindow(
     { ...state, header: { ...header, number: header.number + 1 }, waiting: waiting.slice(count) },
-    { text: `[${waiting.slice(0, count).join()}]`, next: 0, inFlight: [], movedAt: ticks },
+    {
+      text: `[${waiting.slice(0, count).join()}]`,
+      next: 0,
+      inFlight: [],
+      movedAt: ticks,
+      distance: MAX_DISTANCE * electionTick,
+    },
   );
+}
+
+/**
+ * Many messages that each fit would still delay the heartbeats, so together they must fit the limit or the window. Without
+ * the second case, a load that exceeds the limit in each round trip would keep a fast link in transfers for good.
+ */
+function maySendWhole({ maxMessageBytes, waiting, windowSize }: PartSender): boolean {
+  const maxTotal = Math.max(maxMessageBytes, windowSize * Math.min(maxMessageBytes, MAX_PART_BYTES));
+  if (lengthOf(waiting) > maxTotal) return false; // this spares a long text the count of its bytes
+  const sizes = waiting.map(utf8Length);
+  return sizes.every((size) => size <= maxMessageBytes) && sizes.reduce((sum, size) => sum + size, 0) <= maxTotal;
 }
 
 function countJoined(waiting: readonly string[]): number {
@@ -119,12 +152,17 @@ function fillWindow(state: PartSender, transfer: Transfer): SenderStep {
   const { inFlight, text } = transfer;
   const parts: SentPart[] = [];
   let { next } = transfer;
-  while (next < text.length && inFlight.length + parts.length < windowSize) {
-    const end = endOfPart(text, next, Math.min(maxMessageBytes, MAX_PART_BYTES) - ENVELOPE_BYTES);
+  while (next < text.length && countInWindow(inFlight) + countInWindow(parts) < windowSize) {
+    const bytes = next === 0 ? FIRST_PART_BYTES : Math.min(maxMessageBytes, MAX_PART_BYTES);
+    const end = endOfPart(text, next, bytes - ENVELOPE_BYTES);
     parts.push({ start: next, end, firstSentAt: ticks, lastSentAt: ticks, isOvertaken: false });
     next = end;
   }
   return sendParts(state, { ...transfer, next, inFlight: [...inFlight, ...parts] }, parts);
+}
+
+function countInWindow(parts: readonly SentPart[]): number {
+  return parts[0]?.start === 0 ? parts.length - 1 : parts.length;
 }
 
 function sendParts(state: PartSender, transfer: Transfer, parts: readonly SentPart[]): SenderStep {
@@ -154,28 +192,30 @@ function acknowledge(state: PartSender, { end, number, sender, start }: PartResp
   // The answer may be to the first copy of a repeated part.
   const measured = ticks - newest.firstSentAt;
   const wasLost = newest.isOvertaken && newest.lastSentAt > newest.firstSentAt;
+  const distance = Math.min(transfer.distance, measured);
   return {
     ...state,
-    transfer: isComplete ? null : { ...transfer, inFlight, movedAt: ticks },
-    windowSize: nextWindow(state, transfer, measured),
-    delay: wasLost ? delay : delay + (measured - delay) / 4,
+    transfer: isComplete ? null : { ...transfer, inFlight, movedAt: ticks, distance },
+    // The small first part says nothing about the link's speed.
+    windowSize: newest.start === 0 ? state.windowSize : nextWindow(state, transfer, measured - distance),
+    delay: wasLost ? delay : delay + DELAY_WEIGHT * (measured - delay),
   };
 }
 
 /** PART-3. Only a window that is in use can show that the link has room for more. */
-function nextWindow({ electionTick, windowSize }: PartSender, { inFlight }: Transfer, measured: number): number {
-  if (measured >= electionTick / 3) return Math.max(windowSize - 1, 1);
+function nextWindow({ electionTick, windowSize }: PartSender, { inFlight }: Transfer, queuedTicks: number): number {
+  if (queuedTicks >= MAX_QUEUE_DELAY * electionTick) return Math.max(windowSize - 1, 1);
   return inFlight.length >= windowSize ? Math.min(windowSize + 1, MAX_WINDOW) : windowSize;
 }
 
 function tick(state: PartSender): SenderStep {
-  const { delay, electionTick, ticks, transfer, windowSize } = state;
+  const { delay, electionTick, ticks, transfer } = state;
   // By the next transfer, other peers may share the link.
-  if (transfer === null) return [{ ...state, windowSize: Math.min(windowSize, INITIAL_WINDOW) }, []];
+  if (transfer === null) return [{ ...state, windowSize: INITIAL_WINDOW }, []];
   const silentTicks = ticks - transfer.movedAt;
   if (silentTicks >= MAX_SILENT_TIMEOUTS * electionTick) return cancel(state);
   // PART-4. While the link pauses, nothing is overtaken, so only the first part is repeated, and ever more rarely.
-  const wait = Math.min(Math.max(1.5 + 1.5 * delay, silentTicks / 2), electionTick);
+  const wait = Math.min(Math.max(REPEAT_FACTOR * (delay + 1), silentTicks / 2), transfer.distance + electionTick);
   const due = transfer.inFlight.filter((part, i) => (i === 0 || part.isOvertaken) && ticks - part.lastSentAt >= wait);
   const inFlight = transfer.inFlight.map((part) => due.includes(part) ? { ...part, lastSentAt: ticks } : part);
   return sendParts(state, { ...transfer, inFlight }, due);
