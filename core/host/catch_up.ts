@@ -31,12 +31,6 @@ export interface SnapshotTransfer {
   readonly skippedTicks: number;
 }
 
-/** The heartbeats that a leader has sent to one follower in a tick, and the responses that it has received in that tick. */
-export interface Heartbeats {
-  readonly sent: number;
-  readonly answered: number;
-}
-
 /** Returns none if the snapshot must be dropped. The wait between copies starts at an election timeout, and doubles. */
 export function afterSnapshot(
   { log, options }: Node,
@@ -61,23 +55,28 @@ export function afterSnapshot(
 /**
  * Heartbeats queue up behind a large snapshot, and loading it blocks the follower. Silence is therefore no sign that it
  * is lost, so the last election timeout of the wait counts only while the follower answers heartbeats.
- *
- * Heartbeats that have queued up are answered in a burst. If the follower answers for two ticks without one, they were lost,
- * and the snapshot probably too. The silent ticks then count after all.
  */
-export function afterTick(
-  { options }: Node,
-  before: SnapshotTransfer,
-  { answered, sent }: Heartbeats,
-): SnapshotTransfer {
+export function afterTick({ options }: Node, before: SnapshotTransfer, hasAnswered: boolean): SnapshotTransfer {
   const { bytes, skippedTicks, ticksLeft } = before;
-  const silentTicks = answered > 0 ? 0 : before.silentTicks + 1;
-  const counted: SnapshotTransfer = { ...before, silentTicks, ticksLeft: ticksLeft - 1 };
-  if (bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick) return counted;
-  if (silentTicks >= options.heartbeatTick) return { ...before, silentTicks, skippedTicks: skippedTicks + 1 };
-  if (answered > sent + 1) return { ...counted, skippedTicks: 0 };
-  const hasJustReturned = before.silentTicks >= options.heartbeatTick;
-  return hasJustReturned ? counted : { ...counted, ticksLeft: counted.ticksLeft - skippedTicks, skippedTicks: 0 };
+  const silentTicks = hasAnswered ? 0 : before.silentTicks + 1;
+  const counts = silentTicks < options.heartbeatTick || bytes <= MAX_SMALL_BYTES || ticksLeft > options.electionTick;
+  return counts
+    ? { ...before, silentTicks, ticksLeft: ticksLeft - 1 }
+    : { ...before, silentTicks, skippedTicks: skippedTicks + 1 };
+}
+
+/**
+ * Whether to report that the snapshot has arrived, although `peer` has not acknowledged it. A follower that answers a heartbeat
+ * after a silence either has the snapshot and is storing it, or was unreachable and has lost it. The report makes the reducer
+ * ask: it sends an append that follows the snapshot, which only a follower without the snapshot rejects.
+ */
+export function shouldAsk(peer: NodeId, { skippedTicks }: SnapshotTransfer, received: PeerMessage | null): boolean {
+  return skippedTicks > 0 && received?.type === "HeartbeatResponse" && received.from === peer;
+}
+
+/** Call if the follower rejects an append and still needs a snapshot. Its silence was then no delay, and counts after all. */
+export function afterRejection(before: SnapshotTransfer): SnapshotTransfer {
+  return { ...before, ticksLeft: before.ticksLeft - before.skippedTicks, skippedTicks: 0 };
 }
 
 /**

@@ -108,3 +108,26 @@ Deno.test("startHost: a follower that was down for its large snapshot gets anoth
     right(await cluster.until(transfer));
   }
 });
+
+Deno.test("startHost: a snapshot is not repeated while it is stored, although the link has dropped heartbeats", async () => {
+  const machine = { ...TEXT_MACHINE, initial: "x".repeat(5_000) };
+  await using cluster = await withFollowerBehind([3_000], { machine });
+  const arrival = cluster.clock.now() + 3_000;
+  cluster.delaysOf = ({ to }) => to === 3 && cluster.clock.now() < arrival ? [] : [1];
+  cluster.writeMs = (id) => id === 3 ? 1_500 : 1;
+  await cluster.clock.advance(7_000);
+  assertEquals([cluster.host(3).state.slice(5_000), snapshotsSent(cluster)], ["abc", 1]);
+});
+
+Deno.test("startHost: a slow snapshot causes no warning if its follower misses a few heartbeats", async () => {
+  using warnings = captureWarnings();
+  await using cluster = await withFollowerBehind([10_000], {
+    machine: { ...TEXT_MACHINE, initial: "x".repeat(5_000) },
+  });
+  cluster.isolated.add(3);
+  await cluster.clock.advance(300);
+  cluster.isolated.clear();
+  right(await cluster.until(cluster.host(1).propose("d")));
+  await cluster.clock.advance(11_000);
+  assertEquals([cluster.host(3).state.slice(5_000), warnings], ["abcd", []]);
+});

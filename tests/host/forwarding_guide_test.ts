@@ -1,5 +1,5 @@
 // The guide's counter and the example's flag `--forward`, as real processes.
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
@@ -41,6 +41,20 @@ function threeNodes(cwd: string, commandOf: (id: number) => readonly string[]) {
 }
 
 const DENO_RUN = [Deno.execPath(), "run", "-qA"];
+
+landingTest("the guide's counter limits its requests to a peer that never answers", async () => {
+  const source = guideBlocks()[0].match(/^const pending[^]*?^}$/m)![0];
+  const requests: URL[] = [];
+  const fetch = (url: URL) => (requests.push(url), new Promise(() => {}));
+  const urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
+  const send = new Function("urls", "env", "fetch", "AbortSignal", `${source}; return send;`)(urls, {}, fetch, {
+    timeout() {},
+  });
+  for (let i = 0; i < 64; i++) send(1, {});
+  await assertRejects(() => send(1, {}), Error, "64 unanswered requests");
+  send(2, {});
+  assertEquals(requests.map(({ port }) => port), [...Array(64).fill("1"), "2"]);
+});
 
 releaseTest("the guide's counter serves in Deno, Node and Bun, while any one node is down", async () => {
   const cwd = tempDirectory();

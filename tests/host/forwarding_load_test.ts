@@ -125,3 +125,19 @@ landingTest("forward: batches of mixed sizes get no copies on a slow link that l
     assertEquals(cluster.sent.filter(({ type }) => type === "ProposeBatch").length, 30);
   }
 });
+
+landingTest("forward: a signal for shutdown is not taken for a deadline, during or after an overload", async () => {
+  for (const [jobAt, isNew] of [[600, false], [600, true], [799, false], [799, true]] as const) {
+    await using cluster = await distantCluster(SMALL_BATCHES);
+    const shutdown = { signal: new AbortController().signal };
+    if (!isNew) right(await cluster.until(cluster.host(2).read(shutdown)));
+    const job = [];
+    for (let i = 0; i < 800; i++) {
+      cluster.host(2).propose("a", signalAfter(cluster, 500));
+      // One call shows a signal's age. A new signal differs from the others only in the number of its calls.
+      for (let n = 0; i === jobAt && n < (isNew ? 120 : 1); n++) job.push(cluster.host(2).propose("a", shutdown));
+      await cluster.clock.advance(2.5);
+    }
+    assertEquals((await cluster.until(Promise.all(job))).filter(E.isLeft).length, 0, `${jobAt}, ${isNew}`);
+  }
+});

@@ -42,7 +42,7 @@ Deno.test("forward: a restarted node knows of its removal, and waits while it is
     await change({ remove: [id] });
     cluster.crash(id);
     const host = await cluster.start(id);
-    for (const result of await cluster.clock.waitFor(Promise.all([host.propose("a"), host.read()]), 0)) {
+    for (const result of await cluster.clock.waitFor(Promise.all([host.propose("a"), host.read()]), 3_000)) {
       assertEquals(failureOf(result), ["NotLeader", false]);
     }
     cluster.delaysOf = ({ to, type }) => to === id && type !== "Heartbeat" ? [] : [1];
@@ -63,4 +63,16 @@ Deno.test("forward: a request waits while its node catches up past an earlier re
     right(await cluster.until(cluster.host(1).changeMembers(changes)));
   }
   assertEquals(await cluster.until((await cluster.start(4)).propose("a")), E.right(1));
+});
+
+Deno.test("forward: a removed node that restarts waits for a moment, in case it is added again", async () => {
+  await using cluster = await HostCluster.ledBy1([1, 2, 3], { forward: true });
+  right(await cluster.until(cluster.host(1).changeMembers({ remove: [3] })));
+  await cluster.clock.advance(300);
+  cluster.crash(3);
+  right(await cluster.until(cluster.host(1).propose("a")));
+  const read = (await cluster.start(3)).read();
+  await cluster.clock.advance(2_500);
+  cluster.host(1).changeMembers({ addVoters: [3] });
+  assertEquals(await cluster.until(read), E.right("a"));
 });

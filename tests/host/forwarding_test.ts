@@ -488,3 +488,56 @@ landingTest(
     }
   },
 );
+
+Deno.test("forward, FWD-6: a command that takes the place of a deposed leader's entry is not sent again", async () => {
+  await using cluster = await forwardingCluster({}, [1, 2, 3, 4, 5]);
+  // Node 2 alone gets three entries of node 1, so its log ends after the index that its own command will get.
+  cluster.delaysOf = ({ from, to }) => from === 1 && to !== 2 ? [] : [1];
+  for (const command of "xyz") cluster.host(1).propose(command);
+  await cluster.clock.advance(10);
+  cluster.crash(1);
+  cluster.isolated.add(2);
+  assertEquals(await cluster.clock.runUntil(() => cluster.leader() !== undefined, 10_000), true);
+  const second = cluster.leader()!;
+  await cluster.clock.advance(10);
+  cluster.isolated.clear();
+  cluster.delaysOf = ({ to, type }) => to === 2 && ["Append", "ProposeBatchResponse"].includes(type) ? [] : [1];
+  await cluster.clock.advance(200);
+  const proposal = cluster.host(2).propose("a", { timeoutMs: 30_000 });
+  await cluster.clock.advance(200);
+  cluster.crash(second.id);
+  await cluster.start(1);
+  cluster.delaysOf = () => [1];
+  assertEquals(failureOf(await cluster.until(proposal)), ["Unknown", true]);
+  assertEquals(await textAfterAll(cluster), "a");
+});
+
+Deno.test("forward: each caller gets its own reply, although an earlier one of its batch has left", async () => {
+  await using cluster = await forwardingCluster();
+  cluster.delaysOf = () => [10];
+  cluster.host(2).propose("a", { timeoutMs: 5 });
+  const later = [cluster.host(2).propose("bb"), cluster.host(2).propose("ccc")];
+  assertEquals(await cluster.until(Promise.all(later)), [E.right(3), E.right(6)]);
+});
+
+Deno.test("forward, FWD-1: a small command does not overtake a large one to fill a batch", async () => {
+  await using cluster = await forwardingCluster({ raft: { maxSizePerMsg: 20 } });
+  const commands = ["in flight".padEnd(18), "a".repeat(8), "b".repeat(17), "c", "d"];
+  await cluster.until(Promise.all(commands.map((command) => cluster.host(2).propose(command))));
+  assertEquals(cluster.host(2).state, commands.join(""));
+});
+
+Deno.test("forward: batches that end in any order leave none behind that could block later ones", async () => {
+  await using cluster = await forwardingCluster();
+  cluster.delaysOf = losing("Append");
+  const proposals = [];
+  for (const timeoutMs of [30_000, 100, 300, 30_000, 200]) {
+    proposals.push(cluster.host(2).propose(timeoutMs > 1_000 ? "a" : "x", { timeoutMs }));
+    await cluster.clock.advance(10);
+  }
+  await cluster.clock.advance(400);
+  cluster.crash(1);
+  cluster.delaysOf = () => [1];
+  await cluster.until(Promise.all([...proposals, cluster.host(2).propose("b")]));
+  assertEquals(await textAfterAll(cluster), "aab");
+});

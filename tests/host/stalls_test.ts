@@ -99,3 +99,10 @@ landingTest("stalls: writes of five ticks cause no warning, and neither does a p
   }
   assertEquals(cluster.warnings, []);
 });
+
+Deno.test("stalls: the warning about a forwarded read says that the leader may lack a majority", async () => {
+  await using cluster = await warningCluster({ forward: true });
+  cluster.delaysOf = ({ type }) => type === "ReadBatchResponse" ? [] : [1];
+  await cluster.until(cluster.host(2).read());
+  assertMatch(cluster.warnings.join(), /its ReadBatch of .* may still be waiting for a majority/);
+});

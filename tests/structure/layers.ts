@@ -18,6 +18,7 @@ const RUNTIME_LAYERS = [
   "abortable.ts",
   "async_context.ts",
   "bytes.ts",
+  "futile_work.ts",
   "group_by.ts",
   "own_fields.ts",
   "parts_of.ts",

@@ -59,7 +59,7 @@ export function repeatTicks(
   return Math.min(Math.max(Math.min(measured, assumed), backoff), MAX_REPEAT_TIMEOUTS * electionTick);
 }
 
-export function afterCopy(link: Link, attempts: Attempts, waitedTicks: number): readonly [Link, Attempts] {
+export function afterResend(link: Link, attempts: Attempts, waitedTicks: number): readonly [Link, Attempts] {
   return [
     { bytesPerTick: link.bytesPerTick / 2, backoff: Math.max(link.backoff, 2 * waitedTicks) },
     {

@@ -19,6 +19,12 @@ export interface Learned {
   readonly rejoinTicks: number;
 }
 
+/**
+ * A removed node that is started again is probably about to be added again, so it waits for this many election timeouts. That is
+ * less than the default timeout, so a request still fails with the true reason.
+ */
+export const REJOIN_TIMEOUTS_AT_START = 3;
+
 /** An ordinary message of the leader of `term`. */
 export interface LeaderMessage {
   readonly term: number;
@@ -34,7 +40,8 @@ export interface LeaderMessage {
 export function learn<State extends Learned>(state: State, view: View, message: LeaderMessage): State {
   if (message.term < view.term) return state;
   const offeredTerm = message.isOffer ? message.term : state.offeredTerm;
-  const rejoinTicks = message.hasMore || !view.members.includes(view.id) ? view.electionTick : 0;
+  const mayRejoin = message.hasMore || !view.members.includes(view.id);
+  const rejoinTicks = mayRejoin ? Math.max(state.rejoinTicks, view.electionTick) : 0;
   const isKnown = offeredTerm === state.offeredTerm && rejoinTicks === state.rejoinTicks;
   return isKnown ? state : { ...state, offeredTerm, rejoinTicks };
 }

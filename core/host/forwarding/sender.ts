@@ -20,7 +20,7 @@ import {
   type ReadBatchResponse,
 } from "./protocol.ts";
 import * as repeat from "./repeat.ts";
-import { isRefusal, type LeaderMessage, learn, type Learned, routeOf } from "./route.ts";
+import { isRefusal, type LeaderMessage, learn, type Learned, REJOIN_TIMEOUTS_AT_START, routeOf } from "./route.ts";
 import type { View } from "./view.ts";
 import { countUncertain, seenResults, startWatch, type Watch, withResults } from "./watch.ts";
 
@@ -62,7 +62,10 @@ export type SenderInput =
   | { readonly type: "Read"; readonly view: View; readonly ticket: Ticket }
   /** This node, as the leader, has appended a batch. */
   | { readonly type: "Appended"; readonly batch: Omit<Appended, "settled"> }
-  /** No request of a batch waits any longer. */
+  /**
+   * No request of a batch waits any longer. Of `appended` and `returned`, only the oldest batch is removed, because a search for
+   * each would take quadratic time. So give this input again when `oldestAppended` or `nextReturned` names such a batch.
+   */
   | { readonly type: "Abandon"; readonly ticket: Ticket }
   /** Raft is about to handle a message of a leader. */
   | { readonly type: "Heard"; readonly view: View; readonly message: LeaderMessage }
@@ -95,12 +98,13 @@ export type SenderEffect =
 
 type SenderStep = readonly [SenderState, readonly SenderEffect[]];
 
-export function newSender(id: string): SenderState {
+/** `view` is that of the node once it has applied its stored entries. */
+export function newSender(id: string, view: Pick<View, "electionTick" | "id" | "members">): SenderState {
   return {
     id,
     offeredTerm: 0,
     endedTerm: 0,
-    rejoinTicks: 0,
+    rejoinTicks: view.members.includes(view.id) ? 0 : REJOIN_TIMEOUTS_AT_START * view.electionTick,
     lastNumber: 0,
     appended: Q.EMPTY,
     proposing: null,
@@ -131,6 +135,10 @@ export function stepSender(state: SenderState, input: SenderInput): SenderStep {
     case "Tick":
       return tick(state, input.view);
   }
+}
+
+export function oldestAppended({ appended }: SenderState): Ticket | undefined {
+  return Q.first(appended)?.ticket;
 }
 
 /** The batch that must be proposed before any new one. */
@@ -165,7 +173,7 @@ export function awaitedBatches(state: SenderState, view: View): readonly BatchRe
 function propose(before: SenderState, view: View, ticket: Ticket, commands: readonly Bytes[]): SenderStep {
   const route = routeOf(view, before);
   if (route === "Wait") return [before, [{ type: "Return", ticket }]];
-  const state: SenderState = { ...before, returned: without(before.returned, ticket) };
+  const state: SenderState = { ...before, returned: withoutOldest(before.returned, ticket) };
   if (route === "Local") return [state, [{ type: "Append", ticket, commands }]];
   if (isRefusal(route)) return [state, [{ type: "Refuse", ticket, why: route }]];
   const message: ProposeBatch = { type: "ProposeBatch", ...nextHeader(state, view, route), commands };
@@ -189,15 +197,11 @@ function nextHeader({ id: sender, lastNumber }: SenderState, { id: from, term }:
 function abandon(state: SenderState, ticket: Ticket): SenderState {
   if (state.proposing?.ticket === ticket) return { ...state, proposing: null };
   if (state.reading?.ticket === ticket) return { ...state, reading: null };
-  return { ...state, appended: without(state.appended, ticket), returned: without(state.returned, ticket) };
+  return { ...state, appended: withoutOldest(state.appended, ticket), returned: withoutOldest(state.returned, ticket) };
 }
 
-/** Batches usually end in the order of their tickets, which needs no search. */
-function without<A extends Batch>(batches: Q.Queue<A>, ticket: Ticket): Q.Queue<A> {
-  const oldest = Q.first(batches)?.ticket ?? Infinity;
-  if (ticket < oldest) return batches;
-  if (ticket === oldest) return Q.withoutFirst(batches);
-  return Q.fromArray(Q.toArray(batches).filter((batch) => batch.ticket !== ticket));
+function withoutOldest<A extends Batch>(batches: Q.Queue<A>, ticket: Ticket): Q.Queue<A> {
+  return Q.first(batches)?.ticket === ticket ? Q.withoutFirst(batches) : batches;
 }
 
 // ---- Responses ----
@@ -311,7 +315,7 @@ function repeatIfDue(state: SenderState, view: View, kind: "proposing" | "readin
   const waited = repeat.afterTick(batch.attempts, kind === "proposing" && view.isBusy);
   const wait = repeat.repeatTicks(state.link, waited, view.electionTick);
   const isDue = waited.ticksSinceLast >= wait && isCurrent(state, view, batch.message);
-  const [link, attempts] = isDue ? repeat.afterCopy(state.link, waited, wait) : [state.link, waited];
+  const [link, attempts] = isDue ? repeat.afterResend(state.link, waited, wait) : [state.link, waited];
   return [{ ...state, link, [kind]: { ...batch, attempts } }, isDue ? [{ type: "Send", message: batch.message }] : []];
 }
 

@@ -194,6 +194,7 @@ export const serveOptions = {
     integer({ min: 0 }),
   ),
   timeoutMs: withDefault("<ms>", "the timeout for client requests", milliseconds, "5000"),
+  maxWaiting: withDefault("<n>", "the maximum number of pending writes, and of pending reads", positive, "100000"),
   store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
   record: optional("<folder>", "record every reducer input in this directory, for replay", text),
   recordMib: optional(

@@ -4,14 +4,15 @@ import { type NodeId, payloadSize } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import {
   afterProbe,
+  afterRejection,
   afterSnapshot,
   afterTick,
-  type Heartbeats,
   isProbe,
   MAX_SMALL_BYTES,
   neededBy,
   type Probing,
   repeatsRejected,
+  shouldAsk,
   type SnapshotTransfer,
   statusOf,
 } from "../../../core/host/catch_up.ts";
@@ -19,13 +20,11 @@ import type { InstallSnapshot, PeerMessage, SnapshotStatus } from "../../../core
 import type { Node } from "../../../core/node.ts";
 import type { Parts } from "./parts.ts";
 
-const NO_HEARTBEATS: Heartbeats = { sent: 0, answered: 0 };
-
 export class CatchUp {
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
   readonly #probes = new Map<NodeId, Probing>();
-  /** The heartbeats of each peer with a transfer, since the last tick. */
-  readonly #heartbeats = new Map<NodeId, Heartbeats>();
+  /** The peers with a transfer that have answered a heartbeat since the last tick. */
+  readonly #answering = new Set<NodeId>();
   /** The tick at which the reducer has sent each peer a snapshot whose outcome it has not been given. */
   readonly #unreported = new Map<NodeId, number>();
   readonly #parts: Parts;
@@ -40,7 +39,6 @@ export class CatchUp {
   /** Notes an outgoing message. Returns false if it must be dropped, which to Raft is a loss. */
   shouldSend(node: Node, message: PeerMessage): boolean {
     const { to } = message;
-    if (message.type === "Heartbeat") this.#countHeartbeat(to, "sent");
     if (message.type === "InstallSnapshot") return this.#shouldSendSnapshot(node, message);
     if (message.type !== "Append" || !isProbe(node, message)) return true;
     if (this.#parts.hasTransfer(to) || repeatsRejected(message, this.#lastReceived)) return false;
@@ -57,16 +55,16 @@ export class CatchUp {
 
   received(message: PeerMessage): void {
     this.#lastReceived = message;
-    if (message.type === "HeartbeatResponse") this.#countHeartbeat(message.from, "answered");
+    if (message.type === "HeartbeatResponse" && this.#transfers.has(message.from)) this.#answering.add(message.from);
   }
 
   tick(node: Node): void {
     this.#ticks++;
     for (const [peer, transfer] of this.#transfers) {
       if (this.#parts.hasTransfer(peer)) continue; // PART-7
-      this.#transfers.set(peer, afterTick(node, transfer, this.#heartbeats.get(peer) ?? NO_HEARTBEATS));
+      this.#transfers.set(peer, afterTick(node, transfer, this.#answering.has(peer)));
     }
-    this.#heartbeats.clear();
+    this.#answering.clear();
     for (const [peer, probing] of this.#probes) {
       // Parts are acknowledged, so a probe in parts will arrive. The follower then needs time to store it.
       if (this.#parts.hasTransfer(peer)) {
@@ -77,30 +75,29 @@ export class CatchUp {
 
   /** Passes each new outcome to `report`. One that is still unknown after an election timeout is a failure. */
   review(node: Node, report: (status: SnapshotStatus) => void): void {
+    const received = this.#lastReceived;
     this.#lastReceived = null;
     for (const [peer, transfer] of this.#transfers) {
       const status = statusOf(node, peer, transfer);
       if (status === "Over") this.#transfers.delete(peer);
       if (status === "Acknowledged" && transfer.copies > 0) this.#transfers.set(peer, { ...transfer, copies: 0 });
       const sentAt = this.#unreported.get(peer);
-      if (sentAt === undefined || (status === "InFlight" && this.#ticks < sentAt + node.options.electionTick)) continue;
+      if (sentAt === undefined) continue;
+      const arrived = status === "InFlight" ? shouldAsk(peer, transfer, received) : status !== "Lost";
+      if (!arrived && status === "InFlight" && this.#ticks < sentAt + node.options.electionTick) continue;
       this.#unreported.delete(peer);
-      report({ type: "SnapshotStatus", peer, arrived: status === "Acknowledged" || status === "Over" });
+      report({ type: "SnapshotStatus", peer, arrived });
     }
-  }
-
-  #countHeartbeat(peer: NodeId, field: keyof Heartbeats): void {
-    if (!this.#transfers.has(peer)) return;
-    const before = this.#heartbeats.get(peer) ?? NO_HEARTBEATS;
-    this.#heartbeats.set(peer, { ...before, [field]: before[field] + 1 });
   }
 
   #shouldSendSnapshot(node: Node, { snapshot, to }: InstallSnapshot): boolean {
     this.#unreported.set(to, this.#ticks);
-    const before = this.#transfers.get(to);
-    const transfer = afterSnapshot(node, O.fromNullable(before), snapshot);
-    if (O.isNone(transfer)) return false;
-    this.#transfers.set(to, transfer.value);
-    return true;
+    const known = O.fromNullable(this.#transfers.get(to));
+    const isRejected = this.#lastReceived?.type === "AppendResponse" && this.#lastReceived.from === to;
+    const before = isRejected ? O.map(afterRejection)(known) : known;
+    const sent = afterSnapshot(node, before, snapshot);
+    const after = O.isSome(sent) ? sent : before;
+    if (O.isSome(after)) this.#transfers.set(to, after.value);
+    return O.isSome(sent);
   }
 }

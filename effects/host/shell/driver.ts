@@ -13,7 +13,6 @@ import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
-import { CommitHold } from "./commit_hold.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "./replica.ts";
 import type { Settings, Warn } from "./settings.ts";
@@ -32,7 +31,6 @@ export class Driver {
   /** Whether a command or a snapshot has been applied since the program was last notified. */
   hasNewState: boolean;
   readonly replica: Replica;
-  readonly commitHold: CommitHold;
   readonly stalls: Stalls;
   readonly writes: WriteQueue;
   /** The reducer's last answer to each ticket in this turn. */
@@ -55,7 +53,6 @@ export class Driver {
     this.#wasMember = settings.voters.includes(node.id) || isMember(node);
     this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
     this.#catchUp = new CatchUp(network.parts);
-    this.commitHold = new CommitHold(network);
     this.stalls = new Stalls(settings, network, warn);
     this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
@@ -78,7 +75,6 @@ export class Driver {
   /** Like `give`, for a peer's message. */
   receive(message: PeerMessage): Outbox {
     this.#catchUp.received(message);
-    this.commitHold.received(message);
     this.stalls.heardFrom(this.node, message.from);
     return this.give(message);
   }
@@ -112,7 +108,6 @@ export class Driver {
   tick(): void {
     const random = this.#settings.random.next();
     if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
-    if (this.node.role === "leader") this.commitHold.tick();
     // Without the offset, hosts that have the same seed would split their votes in every election.
     this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
     this.writes.storeCommit();
@@ -187,8 +182,8 @@ export class Driver {
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) return void this.#reports.push(message);
     if (!this.#catchUp.shouldSend(this.node, message)) return;
-    this.stalls.sent(message);
-    this.commitHold.send(message);
+    this.stalls.sent(this.node, message);
+    this.#network.send(message);
   }
 
   #apply(entry: Entry): void {

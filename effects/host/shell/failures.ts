@@ -1,5 +1,6 @@
 // How a request ends, and what a failure says to the user.
 import { E } from "../../../core/fp_ts.ts";
+import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Doubt, Refusal } from "../../../core/host/forwarding/sender.ts";
 import type { HostFailure } from "./api.ts";
 
@@ -23,8 +24,13 @@ export const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
   Stopped: "The host has stopped. If an error has caused that, `stopped` rejects with it.",
 };
 
-/** The failure for each reason that core/host gives. */
-export const FAILURES: Readonly<Record<Doubt | Refusal | "Replaced", Outcome<never>>> = {
+const MAX_MIB = MAX_WAITING.bytes / 2 ** 20;
+
+/** The causes of `Overloaded` that a node finds by itself. The leader's answer to a forwarded batch is a `Refusal`. */
+type OwnOverload = "TooManyRequests" | "TooManyBytes" | "TooMuchUncommitted" | "Late";
+
+/** The failure for each reason that has a message of its own. */
+export const FAILURES: Readonly<Record<Doubt | Refusal | OwnOverload | "Replaced", Outcome<never>>> = {
   Replaced: E.left({ type: "Replaced", mayTakeEffect: false }),
   InSnapshot: failure("Unknown"),
   AnswerLost: E.left({
@@ -43,8 +49,22 @@ export const FAILURES: Readonly<Record<Doubt | Refusal | "Replaced", Outcome<nev
       "Send the request to the leader, or give all nodes that option and carry all fields.",
   }),
   Removed: E.left({ type: "NotLeader", message: "This node has been removed. Send the request to a member." }),
-  Overloaded: failure("Overloaded"),
+  TooManyRequests: overloaded(`Too many requests are waiting at this node: the limit is ${MAX_WAITING.count}.`),
+  TooManyBytes: overloaded(`The commands that wait at this node would exceed ${MAX_MIB} MiB.`),
+  TooMuchUncommitted: overloaded("The uncommitted commands would exceed raft.maxUncommittedSize."),
+  Late: overloaded(
+    "This node gets more commands than it can forward, and this one would probably have missed its deadline. " +
+      "If it has only a signal, also pass its deadline as timeoutMs.",
+  ),
+  Overloaded: overloaded(
+    "The leader has refused the forwarded command. Its uncommitted entries are at raft.maxUncommittedSize, " +
+      `${MAX_WAITING.count} entries or ${MAX_MIB} MiB, or this node has restarted too often in one term.`,
+  ),
 };
+
+function overloaded(cause: string): Outcome<never> {
+  return E.left({ type: "Overloaded", mayTakeEffect: false, message: `${cause} Try again later.` });
+}
 
 export function failure(type: HostFailure["type"]): Outcome<never> {
   return E.left({ type });

@@ -55,7 +55,7 @@ export class Network {
   send(message: PeerMessage | BatchMessage): void {
     try {
       const json = this.#encode(message);
-      if (this.mayNeedParts(message)) this.parts.send(message.to, JSON.stringify(json));
+      if (this.#mayNeedParts(message)) this.parts.send(message.to, JSON.stringify(json));
       else this.#transmit(message.to, json);
     } catch (error) {
       this.#remember(message.to, error); // it is too long for a string
@@ -63,7 +63,7 @@ export class Network {
   }
 
   /** Only messages with data can exceed the limit, and only they wait for a transfer (PART-2). */
-  mayNeedParts(message: PeerMessage | BatchMessage): boolean {
+  #mayNeedParts(message: PeerMessage | BatchMessage): boolean {
     const { maxMessageBytes } = this.#settings;
     if (maxMessageBytes === Infinity) return false;
     if (message.type !== "Append" && message.type !== "ProposeBatch") return message.type === "InstallSnapshot";

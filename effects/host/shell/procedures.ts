@@ -24,9 +24,8 @@ const CHANGE_TYPES: Readonly<Record<string, ChangeType>> = {
   remove: "removeNode",
 };
 
-/** The reasons for which a leader rejects a proposal. */
+/** The reasons for which a leader rejects a proposal, and that need no message of their own. */
 const REJECTIONS: Partial<Record<RejectReason, HostFailure["type"]>> = {
-  UncommittedSizeExceeded: "Overloaded",
   TransferInProgress: "TransferInProgress",
   ConfChangePending: "ChangeInProgress",
   ConfChangeWhileJoint: "ChangeInProgress",
@@ -145,6 +144,7 @@ export function append(driver: Driver, ticket: Ticket, entries: readonly Proposa
   if (isLeader(driver)) driver.give({ type: "Propose", ticket, entries });
   const answer = driver.answers.get(ticket);
   if (answer?.type === "Appended") return E.right({ index: answer.first, term: driver.node.term });
+  if (answer?.type === "Rejected" && answer.reason === "UncommittedSizeExceeded") return FAILURES.TooMuchUncommitted;
   const type = answer?.type === "Rejected" ? REJECTIONS[answer.reason] : undefined;
   return E.left({ type: type ?? "NotLeader", mayTakeEffect: false });
 }

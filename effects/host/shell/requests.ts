@@ -5,15 +5,17 @@
 // which they have joined a queue, so a turn resumes only the first of each, however many are waiting.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { E, O } from "../../../core/fp_ts.ts";
+import type { SignalUse } from "../../../core/host/forwarding/overload.ts";
 import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
+import { FutileWorkWatch } from "../../runtime/futile_work.ts";
 import { hasMethod } from "../../runtime/options/guards.ts";
 import { reasonOf } from "../../runtime/reason.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
 import { Deadline, type Limits } from "./deadlines.ts";
-import { failure, invalid, MESSAGES, type Outcome } from "./failures.ts";
+import { failure, FAILURES, invalid, MESSAGES, type Outcome } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 
 const MAX_BATCH_REQUESTS = 1_000;
@@ -79,9 +81,11 @@ const copyLeader = O.map((leader: HostLeader): HostLeader => ({ ...leader }));
 export class Requests {
   /** The ticks since the start. */
   ticks = 0;
+  readonly futileWork: FutileWorkWatch = new FutileWorkWatch();
   readonly #settings: Settings;
   readonly #host: RequestHost;
   readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
+  readonly #signals = new WeakMap<AbortSignal, { readonly firstTick: number; calls: number }>();
   readonly #defaultTimeoutMs: number;
   readonly #maxBatchBytes: number;
   #lastDeadline?: Deadline<Request>;
@@ -116,12 +120,23 @@ export class Requests {
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
+      if (options?.signal !== undefined) this.#countCall(options.signal);
       return this.#wait(batch, data.right, this.#deadlineFor(options));
     };
   }
 
   newTicket(): Ticket {
     return ++this.#lastTicket;
+  }
+
+  /** The size of the commands whose callers are waiting. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  useOf(signal: AbortSignal): SignalUse {
+    const { calls = 0, firstTick = this.ticks } = this.#signals.get(signal) ?? {};
+    return { age: this.ticks - firstTick, calls };
   }
 
   countWaiting(wait: Wait): number {
@@ -160,6 +175,12 @@ export class Requests {
     for (const batch of batches.sort((a, b) => a.ticket - b.ticket)) finishAll(batch, failure("Stopped"));
   }
 
+  #countCall(signal: AbortSignal): void {
+    const known = this.#signals.get(signal);
+    if (known === undefined) this.#signals.set(signal, { firstTick: this.ticks, calls: 1 });
+    else known.calls++;
+  }
+
   #move(batch: Batch, procedure: Procedure<unknown>, wait: Wait): void {
     this.#queues.get(batch.wait)?.delete(batch);
     this.#queues.get(wait)?.set(batch, procedure);
@@ -173,8 +194,8 @@ export class Requests {
       const data = encode?.() ?? NO_BYTES;
       if (data.length > MAX_WAITING.bytes) refuse("A command", `at most ${MAX_WAITING.bytes} bytes`, data.length);
       if (options?.signal?.aborted) return failure("Aborted");
-      const isFull = this.#count >= MAX_WAITING.count || this.#bytes + data.length > MAX_WAITING.bytes;
-      return isFull ? failure("Overloaded") : E.right(data);
+      if (this.#count >= MAX_WAITING.count) return FAILURES.TooManyRequests;
+      return this.#bytes + data.length > MAX_WAITING.bytes ? FAILURES.TooManyBytes : E.right(data);
     } catch (error) {
       return invalid(reasonOf(error));
     }
@@ -188,6 +209,7 @@ export class Requests {
     this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
       const sendFailure = this.#host.sendFailure();
       const hasCause = type === "Timeout" && sendFailure !== earlierFailure;
+      this.futileWork.hasGivenUp ||= request.data.length > 0;
       request.finish(E.left(hasCause ? { type, ...sendFailure } : { type }));
       this.#host.requestTurn(); // another batch may have waited for this one
     });
@@ -202,6 +224,7 @@ export class Requests {
         if (!request.batch.requests.has(request)) return;
         this.#leaveBatch(request);
         deadline.remove(request);
+        this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);
         request.batch.onFinish?.(request, outcome);
         resolve(this.#complete(outcome, request.batch.phase));
       };

@@ -3,6 +3,7 @@ import { E } from "../../../core/fp_ts.ts";
 import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
 import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../../../core/options.ts";
 import { step } from "../../../core/step.ts";
+import { markShell } from "../../json/shell_marks.ts";
 import { isObject } from "../../json/struct.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { hasMethod, isFunction } from "../../runtime/options/guards.ts";
@@ -105,7 +106,7 @@ function raftOptions(given: Partial<Options>): Options {
   }
   const options = validateOptions({ ...DEFAULT_RAFT, ...given, ...FIXED_RAFT });
   if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message}.`);
-  return options.right;
+  return markShell(options.right, "startHost");
 }
 
 function isMachine(machine: unknown): boolean {

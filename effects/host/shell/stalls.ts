@@ -6,6 +6,7 @@ import type { BatchRequest } from "../../../core/host/forwarding/protocol.ts";
 import { NO_STALL, observe, type Stall } from "../../../core/host/stalls.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import type { Progress } from "../../../core/progress.ts";
 import { reasonOf } from "../../runtime/reason.ts";
 import type { Network } from "./network.ts";
 import type { Settings, Warn } from "./settings.ts";
@@ -13,6 +14,10 @@ import type { Settings, Warn } from "./settings.ts";
 const CAUSES =
   "The likely causes are a network that drops such messages or limits their size (set or lower maxMessageBytes), " +
   "or, on that node, a slow disk, an older release that refuses parts, or a lost storage.";
+/** A leader confirms a read only after it has committed an entry of its term. */
+const READ_CAUSES =
+  "That leader may still be waiting for a majority, for example while this node catches up from a snapshot. " +
+  "Otherwise the likely causes are a network that drops such messages, or a slow disk on a majority of the voters.";
 
 export class Stalls {
   readonly #settings: Settings;
@@ -36,10 +41,16 @@ export class Stalls {
     if (configuration.members.includes(peer)) this.#heardAt.set(peer, this.#ticks);
   }
 
-  sent(message: PeerMessage): void {
+  sent(node: Node, message: PeerMessage): void {
+    if (message.type === "InstallSnapshot") this.#lastSent.set(message.to, message);
+    if (message.type !== "Append") return;
+    const last = this.#lastSent.get(message.to);
     // An empty append counts only if it is all that the peer rejects.
-    const isRelevant = message.type === "Append" && (message.entries.length > 0 || !this.#lastSent.has(message.to));
-    if (isRelevant || message.type === "InstallSnapshot") this.#lastSent.set(message.to, message);
+    if (last !== undefined && message.entries.length === 0) return;
+    // An append may only ask whether the snapshot has arrived.
+    const awaitsSnapshot = last?.type === "InstallSnapshot" &&
+      O.exists(({ match }: Progress) => match < last.snapshot.index)(progressOf(node, message.to));
+    if (!awaitsSnapshot) this.#lastSent.set(message.to, message);
   }
 
   tick(node: Node): void {
@@ -71,9 +82,9 @@ export class Stalls {
     if (!shouldWarn) return;
     const error = network.errors.has(to) ? ` The last error of send was: ${reasonOf(network.errors.get(to))}` : "";
     this.#warn(
-      `hears from node ${to}, but its ${type} of ${
-        network.sizeOf(message)
-      } bytes as JSON stays unacknowledged. ${CAUSES}${error}`,
+      `hears from node ${to}, but its ${type} of ${network.sizeOf(message)} bytes as JSON stays unacknowledged. ${
+        type === "ReadBatch" ? READ_CAUSES : CAUSES
+      }${error}`,
     );
   }
 }

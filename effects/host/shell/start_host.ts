@@ -3,8 +3,8 @@
 // - turns.ts takes each *input* (a tick, a message, a finished write, new requests), and handles it in one *turn*.
 // - driver.ts steps the reducer, and carries out its effects with the parts in the next four items.
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
-// - network.ts encodes and decodes messages, and parts.ts carries the large ones. commit_hold.ts omits needless appends,
-//   and stalls.ts warns if messages have no effect.
+// - network.ts encodes and decodes messages, and parts.ts carries the large ones.
+// - stalls.ts warns if messages have no effect.
 // - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
@@ -60,6 +60,11 @@ export async function startHost<State = undefined, Command = never, Reply = neve
   if (STORAGES_IN_USE.has(storage)) {
     throw new Error("Another host uses this storage. Give each node its own, and await close() before a restart.");
   }
+  let stopListening: (() => void) | undefined;
+  const release = (): void => {
+    stopListening?.();
+    STORAGES_IN_USE.delete(storage);
+  };
   try {
     const settings = settingsOf(options);
     STORAGES_IN_USE.add(storage);
@@ -70,15 +75,15 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     let warn: Warn = (text) => earlyWarnings.push(text);
     const warnOfCodec = (problem: string): void => warn(`will probably stop at its first snapshot. ${problem}`);
     const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warnOfCodec);
-    onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
+    stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const started = recoverNode(settings, await storage.read());
-    const turns = new Turns(settings, replica, started, () => STORAGES_IN_USE.delete(storage));
+    const turns = new Turns(settings, replica, started, release);
     warn = turns.warn;
     for (const text of earlyWarnings) warn(text);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;
   } catch (error) {
     await Promise.resolve().then(() => storage.close?.()).catch(() => {}); // the first error is the one to report
-    STORAGES_IN_USE.delete(storage);
+    release();
     throw error;
   }
 }

@@ -9,6 +9,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Cancel } from "../../runtime/clock/clock.ts";
+import { describeFutileWork } from "../../runtime/futile_work.ts";
 import { reasonOf } from "../../runtime/reason.ts";
 import type { HostLeader } from "./api.ts";
 import { Driver } from "./driver.ts";
@@ -60,14 +61,14 @@ export class Turns {
       sendFailure: () => this.#network.sendFailure,
       requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
     });
+    this.driver.carryOut(outbox);
     const parts = [this.driver, this.requests, this.#network] as const;
     this.forwarding = settings.forward
       ? { sender: new ForwardingSender(...parts, settings), leader: new ForwardingLeader(...parts) }
       : null;
-    this.driver.carryOut(outbox);
     this.#cancelTick = this.#scheduleTick();
     this.#closed = new Promise<void>((resolve) => this.#beginClosing = resolve)
-      .then(() => this.driver.writes.close().catch(this.#fail))
+      .then(() => this.driver.writes.close(this.warn).catch(this.#fail))
       .then(onClosed);
     this.stopped = this.#closed.then(() => {
       const [cause] = this.#errors;
@@ -85,7 +86,6 @@ export class Turns {
 
   close(): Promise<void> {
     this.#isRunning = false;
-    this.driver.commitHold.release();
     this.#network.close();
     this.#cancelTick();
     try {
@@ -133,6 +133,7 @@ export class Turns {
         this.driver.tick();
         this.#network.parts.tick(); // after the heartbeats (PART-2)
         this.requests.ticks++;
+        this.#watchWork();
         return this.forwarding?.sender.tick();
       case "Message":
         return this.#handleMessage(input.message, input.isOffer);
@@ -145,6 +146,12 @@ export class Turns {
       case "Requested": // every turn starts the new requests
         return;
     }
+  }
+
+  #watchWork(): void {
+    const { bytes, futileWork } = this.requests;
+    const limit = futileWork.tick(this.driver.node, bytes);
+    if (limit !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limit}`));
   }
 
   #handleMessage(message: PeerMessage, isOffer: boolean): void {

@@ -3,7 +3,9 @@
 import type { Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
+import { reasonOf } from "../../runtime/reason.ts";
 import { encodeWrite, type HostStorage } from "../storage/storage.ts";
+import type { Warn } from "./settings.ts";
 
 const MAX_WAITING_BYTES = 64 * 2 ** 20;
 /** The memory that a waiting write takes besides its entries. */
@@ -17,15 +19,20 @@ export class WriteQueue {
   #inFlight: Promise<unknown> | null = null;
   /** Every write repeats the hard state, so that a storage has fewer cases. */
   #hardState: HardState;
-  #storedCommit: number;
+  /** The hard state of the latest write. */
+  #stored: HardState;
+  /** Whether the latest write has nothing new but the commit index, which a restarted node can learn again. */
+  #hasOnlyCommit = false;
+  #isClosing = false;
+  /** Whether a write has failed before `close`, and so has stopped the host. */
+  #hasFailed = false;
   /** The index of the last snapshot that is durable. */
   storedSnapshot: number;
 
   constructor(storage: HostStorage, owner: string, { commit, term, vote }: HardState, storedSnapshot: number) {
     this.#storage = storage;
     this.#owner = owner;
-    this.#hardState = { term, vote, commit };
-    this.#storedCommit = commit;
+    this.#hardState = this.#stored = { term, vote, commit };
     this.storedSnapshot = storedSnapshot;
   }
 
@@ -46,7 +53,7 @@ export class WriteQueue {
 
   /** A new commit index normally waits for the next write. This requests one, so that an idle node stores it too. */
   storeCommit(): void {
-    if (this.#storedCommit === this.#hardState.commit) return;
+    if (this.#stored.commit === this.#hardState.commit) return;
     this.add({ type: "Persist", hardState: O.none, snapshot: O.none, entries: [], sync: true, then: [] });
   }
 
@@ -60,16 +67,25 @@ export class WriteQueue {
     this.#inFlight.then(() => {
       this.#inFlight = null;
       deliver(merged.then);
-    }, fail);
+    }, (error) => {
+      if (this.#isClosing) return; // `close` awaits this write
+      this.#hasFailed = true;
+      fail(error);
+    });
   }
 
-  /** Finishes the writes without delivering their messages, and closes the storage. */
-  async close(): Promise<void> {
+  /** Finishes the writes without delivering their messages, and closes the storage. Rejects if one of them fails. */
+  async close(warn: Warn): Promise<void> {
+    this.#isClosing = true;
     try {
       await this.#inFlight;
       this.storeCommit();
       const rest = this.#takeWaiting();
       if (rest.sync) await this.#write(rest);
+    } catch (error) {
+      // For example, a test has deleted its directory just before.
+      if (!this.#hasOnlyCommit || this.#hasFailed) throw error;
+      warn(`has closed without storing its last commit index. ${reasonOf(error)}`);
     } finally {
       await this.#storage.close?.();
     }
@@ -81,7 +97,10 @@ export class WriteQueue {
   }
 
   async #write(persist: Persist): Promise<void> {
-    this.#storedCommit = this.#hardState.commit;
+    const { term, vote } = this.#stored;
+    this.#stored = this.#hardState;
+    this.#hasOnlyCommit = persist.entries.length === 0 && O.isNone(persist.snapshot) && this.#stored.term === term &&
+      O.toNullable(this.#stored.vote) === O.toNullable(vote);
     try {
       await this.#storage.write(encodeWrite(persist, this.#owner));
     } catch (cause) {

@@ -47,7 +47,11 @@ export function withDiagnostics(
 }
 
 function rejected({ reason, leader, message }: ProposalRejected, clientAddress: ClientAddress): ErrorReply {
-  if (reason === "Overloaded") return failure("OVERLOADED not executed: too many requests are pending");
+  if (reason === "Overloaded") {
+    return failure(
+      `OVERLOADED not executed: too many requests are pending${message === undefined ? "" : `. ${message}`}`,
+    );
+  }
   if (reason === "DiskFull") return failure(`DISKFULL not executed: a disk is nearly full. ${message ?? ""}`.trimEnd());
   if (reason === "TooLarge") {
     return failure("REJECTED TooLarge not executed: a write must fit in one log entry (8 MiB by default); split it");

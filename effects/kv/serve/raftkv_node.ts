@@ -180,6 +180,7 @@ export function nodeSettings(
     electionMs: settings.electionMs,
     heartbeatMs: settings.heartbeatMs,
     requestTimeoutMs: settings.timeoutMs,
+    maxWaiting: settings.maxWaiting,
     leaderPriority: settings.leaderPriority,
     leaseReads: settings.leaseReads,
     fastFailover: settings.fastFailover,

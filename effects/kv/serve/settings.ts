@@ -58,6 +58,7 @@ export interface RaftKvSettings {
   readonly heartbeatMs: number;
   readonly leaderPriority?: number;
   readonly timeoutMs: number;
+  readonly maxWaiting?: number;
   readonly leaseReads: boolean;
   readonly fastFailover?: boolean;
   readonly store: StoreKind;

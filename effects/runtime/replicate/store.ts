@@ -15,7 +15,7 @@ import { errorFields } from "../logging/error_fields.ts";
 import type { Logger } from "../logging/logger.ts";
 import { counterOf } from "../logging/recurring.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
-import type { MemberStatus, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
+import type { MemberStatus, ProposalRejected, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
 import { requestLimitsOf } from "../node/contract/settings.ts";
 import { reasonOf } from "../problem.ts";
 import { randomName, systemRandom } from "../random/random.ts";
@@ -358,7 +358,10 @@ export class Store {
     if (key !== undefined && (typeof key !== "string" || key === "" || key.length > 128)) {
       throw new StoreError("InvalidRequest", "idempotencyKey must be a string of 1 to 128 characters.");
     }
-    if (this.#requests.size >= maxWaiting) throw storeError(rejection("Overloaded"), "write", false);
+    if (this.#requests.size >= maxWaiting) {
+      const message = `The pending actions are at maxWaiting (${maxWaiting}).`;
+      throw storeError({ ...rejection("Overloaded"), message }, "write", false);
+    }
     let json: string;
     try {
       json = toJson(action, "action");
@@ -710,7 +713,7 @@ function runEnded(isSent: boolean): StoreError {
     : new StoreError("Aborted", `${cause} The action had no effect.`);
 }
 
-function rejection(reason: WhyRejected): ProposeError {
+function rejection(reason: WhyRejected): ProposalRejected {
   return { type: "Rejected", reason, leader: O.none };
 }
 

@@ -12,6 +12,7 @@ import {
   mayRead,
   newSender,
   nextReturned,
+  oldestAppended,
   type SenderEffect,
   type SenderInput,
   stepSender,
@@ -57,7 +58,7 @@ export class World {
   network: readonly BatchMessage[] = [];
   injected: readonly Fault[] = [];
 
-  sender = newSender("first");
+  sender = newSender("first", { id: SENDER, members: [SENDER], electionTick: 1 });
   term = 1;
   applied = 1;
   calls: readonly Call[] = [];
@@ -221,7 +222,7 @@ export class World {
 
   restart(): void {
     for (const call of this.calls) this.end(call);
-    this.sender = newSender("second");
+    this.sender = newSender("second", this.view());
     this.lastSucceeded = 0;
     this.hear();
   }
@@ -231,11 +232,20 @@ export class World {
     this.endTurn();
   }
 
+  private abandonEnded(oldest: typeof nextReturned): void {
+    for (let ticket = oldest(this.sender); ticket !== undefined; ticket = oldest(this.sender)) {
+      if (this.calls.some((call) => call.ticket === ticket)) return;
+      this.give({ type: "Abandon", ticket });
+    }
+  }
+
   private endTurn(results: ReadonlyMap<number, Result> = new Map()): void {
     const view = this.view();
     this.give({ type: "Advance", view, results });
     for (const call of this.calls) if (call.mustSee !== undefined) this.resumeRead(call, view);
+    this.abandonEnded(oldestAppended);
     while (true) {
+      this.abandonEnded(nextReturned);
       const waiting = this.calls.filter(({ isSubmitted, mustSee }) => !isSubmitted && mustSee === undefined);
       const next = waiting.find(({ ticket }) => ticket === nextReturned(this.sender)) ?? waiting[0];
       if (next === undefined || !mayPropose(this.sender, view, next.ticket)) return;

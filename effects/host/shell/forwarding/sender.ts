@@ -7,6 +7,7 @@ import {
   mayRead,
   newSender,
   nextReturned,
+  oldestAppended,
   type SenderEffect,
   type SenderInput,
   type SenderState,
@@ -37,13 +38,14 @@ export class ForwardingSender {
   readonly #requests: Requests;
   readonly #network: Network;
   readonly #submissions = new Map<Ticket | undefined, Submission>();
-  /** The id is not from the host's `random`, whose seed would give a restarted node the same one (FWD-4). */
-  #state: SenderState = newSender(randomName(systemRandom, 12));
+  #state: SenderState;
   readonly #shedder: Shedder;
   /** The number of responses of each type. A late one counts too, because it shows that the network carries batches. */
   readonly #responses = { ProposeBatchResponse: 0, ReadBatchResponse: 0 };
 
   constructor(driver: Driver, requests: Requests, network: Network, settings: Settings) {
+    // The id is not from the host's `random`, whose seed would give a restarted node the same one (FWD-4).
+    this.#state = newSender(randomName(systemRandom, 12), driver.view);
     this.#shedder = new Shedder(requests, settings);
     this.#driver = driver;
     this.#requests = requests;
@@ -100,9 +102,19 @@ export class ForwardingSender {
   /** Call once in each turn, before the new requests start. */
   advance(): void {
     this.#give({ type: "Advance", view: this.#driver.view, results: this.#driver.results });
+    this.#abandonEnded(oldestAppended);
     while (true) {
+      this.#abandonEnded(nextReturned);
       const returned = this.#submissions.get(nextReturned(this.#state));
       if (returned === undefined || !this.#propose(returned.batch)) return;
+    }
+  }
+
+  /** Removes the batches that have ended while an older one was still waiting. */
+  #abandonEnded(oldest: (state: SenderState) => Ticket | undefined): void {
+    for (let ticket = oldest(this.#state); ticket !== undefined; ticket = oldest(this.#state)) {
+      if (this.#submissions.has(ticket)) return;
+      this.#give({ type: "Abandon", ticket });
     }
   }
 

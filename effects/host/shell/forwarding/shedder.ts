@@ -2,6 +2,7 @@
 import { E } from "../../../../core/fp_ts.ts";
 import {
   afterCommand,
+  afterEmptyQueue,
   afterRefusal,
   afterRound,
   afterTick,
@@ -10,7 +11,9 @@ import {
   NO_OVERLOAD,
   type Overload,
   type Round,
+  type SignalUse,
 } from "../../../../core/host/forwarding/overload.ts";
+import type { Limits } from "../deadlines.ts";
 import { FAILURES, type Outcome } from "../failures.ts";
 import type { Batch, Request, Requests } from "../requests.ts";
 import type { Settings } from "../settings.ts";
@@ -31,13 +34,13 @@ export class Shedder {
   }
 
   /** Call when a command that was sent at the tick `sentAt` has ended. */
-  count({ limits: { hasOnlySignal }, madeAt }: Request, result: Outcome<unknown>, sentAt: number): void {
+  count({ limits, madeAt }: Request, result: Outcome<unknown>, sentAt: number): void {
     const outcome = E.isRight(result) ? "Succeeded" : result.left.type;
     if (outcome !== "Succeeded" && outcome !== "Timeout" && outcome !== "Aborted") return;
     const { ticks } = this.#requests;
     this.#round = afterCommand(this.#round, {
       outcome,
-      hasOnlySignal,
+      signal: this.#signalOf(limits),
       age: ticks - madeAt,
       ticksInFlight: ticks - sentAt,
     });
@@ -46,29 +49,33 @@ export class Shedder {
   /** Call before a batch is sent. It replaces the late commands by later ones, and may leave none. */
   prepare(batch: Batch): void {
     const hasQueue = this.#countLater(batch) > 0;
-    if (hasQueue) this.#overload = afterRound(this.#overload, this.#round);
+    this.#overload = hasQueue ? afterRound(this.#overload, this.#round) : afterEmptyQueue(this.#overload);
     this.#round = NEW_ROUND;
     if (!hasQueue) return;
     // The iterator also visits the commands that join the batch meanwhile.
     for (const request of batch.requests) {
       if (this.#isLate(request)) {
-        request.finish(FAILURES.Overloaded);
+        request.finish(FAILURES.Late);
         this.#overload = afterRefusal(this.#overload);
       }
       this.#requests.refill(batch);
     }
   }
 
+  #signalOf({ hasOnlySignal, signal }: Limits): SignalUse | null {
+    return hasOnlySignal && signal !== undefined ? this.#requests.useOf(signal) : null;
+  }
+
   #countLater({ wait }: Batch): number {
     return wait === "proposals sendable" ? this.#requests.countWaiting(wait) - 1 : 0;
   }
 
-  #isLate({ batch, limits: { hasOnlySignal, timeoutMs }, madeAt }: Request): boolean {
+  #isLate({ batch, limits, madeAt }: Request): boolean {
     const { raft, tickMs } = this.#settings;
     const queued = {
       age: this.#requests.ticks - madeAt,
-      timeout: timeoutMs / tickMs,
-      hasOnlySignal,
+      timeout: limits.timeoutMs / tickMs,
+      signal: this.#signalOf(limits),
       laterBatches: this.#countLater(batch),
     };
     return isLate(this.#overload, queued, raft.electionTick);

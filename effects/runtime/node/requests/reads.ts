@@ -173,7 +173,9 @@ export class Reads {
       options,
       timedOut,
     );
-    if (this.#size >= settings.maxWaiting) waiter.reject(rejected("Overloaded"));
+    if (this.#size >= settings.maxWaiting) {
+      waiter.reject(rejected("Overloaded", `The pending reads are at maxWaiting (${settings.maxWaiting}).`));
+    }
     if (!waiter.waits) return waiter.answered;
     this.#size++;
     waiter.whenSettled(this.#settled);

@@ -162,7 +162,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
   readonly #view: (answer: A) => Answer<B>;
   #resolve: ((answer: Answer<B>) => void) | null = null;
   #prepared: Answer<B> | null = null;
-  #whenSettled: (() => void) | null = null;
+  #whenSettled: ((answer: Answer<unknown>) => void) | null = null;
   #forget: (() => void) | null = null;
   readonly #failed: ((error: ProposeError) => void) | undefined;
 
@@ -185,7 +185,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
   }
 
   /** Registers a callback that runs on settlement, before the caller resumes. */
-  whenSettled(settled: () => void): void {
+  whenSettled(settled: (answer: Answer<unknown>) => void): void {
     this.#whenSettled = settled;
   }
 
@@ -217,7 +217,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
     this.#prepared = null;
     this.#forget?.();
     this.#forget = null;
-    this.#whenSettled?.();
+    this.#whenSettled?.(answer);
     resolve?.(answer);
   }
 }

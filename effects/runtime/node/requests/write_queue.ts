@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../../core/entry.ts";
 import { lacksSpace } from "../../../../core/writes/waiting.ts";
 import { type Clock, turnTime } from "../../clock/clock.ts";
+import { describeFutileWork, FutileWorkWatch } from "../../futile_work.ts";
 import { reasonOf } from "../../problem.ts";
 import { isInstance } from "../../realm.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
@@ -15,7 +16,7 @@ import type { DiskUse } from "../../../../core/disk/writes.ts";
 import { diskUseIn } from "../contract/disk_reserve.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
-import { type Requests, Waiter, type Waiting } from "./requests.ts";
+import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
 import type { Codec, CommandMerging, StateMachine } from "../contract/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
@@ -48,7 +49,12 @@ export class WriteQueue<Command, Reply> {
   #lastOrder = 0;
   #pendingCount = 0;
   #isClosed = false;
-  readonly #settled = (): void => void this.#pendingCount--;
+  readonly #futileWork = new FutileWorkWatch();
+  readonly #settled = (answer: Answer<unknown>): void => {
+    this.#pendingCount--;
+    if ("left" in answer) this.#futileWork.hasGivenUp ||= answer.left.type === "Timeout";
+    else this.#futileWork.hasReplied = true;
+  };
 
   constructor(parts: WriteQueueParts<Command, Reply>) {
     this.#parts = parts;
@@ -195,6 +201,15 @@ export class WriteQueue<Command, Reply> {
     this.#replace(this.#entries.filter(({ waiter }) => waiter.waits));
   }
 
+  /** Warns if commands are applied only after their callers have given up. Call at each tick. */
+  watchWork(): void {
+    const { engine, logger } = this.#parts;
+    const maxWaiting = this.#futileWork.tick(engine.node, this.#pendingCount);
+    if (maxWaiting === null) return;
+    const setting = `maxWaiting (in RaftKV, --max-waiting) to ${maxWaiting}`;
+    logger.log("warn", `This node ${describeFutileWork(setting)}`, { maxWaiting });
+  }
+
   close(): void {
     this.#isClosed = true;
     this.expire(Infinity, "Aborted");
@@ -223,9 +238,10 @@ export class WriteQueue<Command, Reply> {
   /** Counts a new proposal, or rejects it and returns false. */
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
     const { engine, requests: { rejected } } = this.#parts;
-    if (this.waiting.bytesLackingSpace > 0 && this.#exceedsLimits(bytes)) this.giveWay();
+    if (this.waiting.bytesLackingSpace > 0 && this.#whyOverloaded(bytes) !== null) this.giveWay();
+    const overload = this.#whyOverloaded(bytes);
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
-    else if (this.#exceedsLimits(bytes)) waiter.reject(rejected("Overloaded"));
+    else if (overload !== null) waiter.reject(rejected("Overloaded", overload));
     if (!waiter.waits) return false;
     this.#pendingCount++;
     waiter.whenSettled(this.#settled);
@@ -233,10 +249,12 @@ export class WriteQueue<Command, Reply> {
     return true;
   }
 
-  /** Whether one more proposal of this size would overload the node. */
-  #exceedsLimits(bytes: number): boolean {
+  /** Names the limit that one more proposal of this size would exceed, or returns null. */
+  #whyOverloaded(bytes: number): string | null {
     const { maxQueuedBytes, maxWaiting } = this.#parts.settings;
-    return this.#pendingCount >= maxWaiting || this.#bytes + this.waiting.bytes + bytes > maxQueuedBytes;
+    if (this.#pendingCount >= maxWaiting) return `The pending writes are at maxWaiting (${maxWaiting}).`;
+    if (this.#bytes + this.waiting.bytes + bytes <= maxQueuedBytes) return null;
+    return `The queued writes would exceed their share of the memory budget (${maxQueuedBytes} bytes).`;
   }
 
   #envelope(

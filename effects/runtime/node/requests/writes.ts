@@ -179,10 +179,11 @@ export class Writes<Command, Reply> {
     this.#resend(({ failedAt, leader }) => leader === peer && failedAt < Infinity);
   }
 
-  /** Fails overdue proposals. */
+  /** Fails overdue proposals. Call at each tick. */
   expire(now: number): void {
     this.requeueRetries();
     const { engine, queue } = this.#parts;
+    queue.watchWork();
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
     queue.waiting.resume("space");
     if (queue.waiting.bytesLackingSpace > 0) engine.wake(); // No event announces that the space has come back.
@@ -368,7 +369,7 @@ export class Writes<Command, Reply> {
     const { clock, queue, requests: { rejected } } = this.#parts;
     const reason = why === "DiskFull" && mayAwaitSpace ? "space" : RETRYABLE.has(why) ? "leader" : null;
     const overtakenBelow = reason === "leader" ? this.#latestInFlight(batch, why) : 0;
-    const message = why === "DiskFull" ? LOG_IS_FULL : undefined;
+    const message = EXPLANATIONS[why];
     for (const { order, waiter } of batch) {
       if (reason === null || this.#closed || order < overtakenBelow) waiter.reject(rejected(why, message));
     }
@@ -386,6 +387,12 @@ export class Writes<Command, Reply> {
 
 /** Keeps a forwarded batch well below the transport's message and queue limits. */
 const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
+
+/** The refusal of a batch carries only its reason, so the node that holds the request explains it. */
+const EXPLANATIONS: Partial<Record<WhyRejected, string>> = {
+  DiskFull: LOG_IS_FULL,
+  Overloaded: "The connection to the leader has too much unsent data.",
+};
 
 /** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([

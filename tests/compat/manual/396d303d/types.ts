@@ -25,9 +25,11 @@ export const startInferred = (): Promise<Board> =>
     onWarning: (message) => message.length,
   });
 
-/** Only the callback names the state. */
-export const startWatched = (): Promise<raft.RunningHost<Notice[]>> =>
-  startHost({ ...basic, onStateChange: (notices: Notice[]) => notices.length });
+export function startGeneric<State>(machine: raft.HostMachine<State, Notice, number>, show: (state: State) => void) {
+  const options: raft.StartHostOptions<State, Notice, number> = { ...basic, machine, onStateChange: show };
+  options.onStateChange?.(machine.initial);
+  return [startHost(options), startHost({ ...basic, machine, onStateChange: (state) => show(state) })];
+}
 
 export const whole: raft.StateMachine<Notice, number, null | undefined, Notice[]> = stateMachineOf(board);
 export const queried: raft.StateMachine<Notice, number, number, string[]> = stateMachineOf(board, {

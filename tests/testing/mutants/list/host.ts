@@ -30,7 +30,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-omits-snapshot-status",
     description: "A lost snapshot is never reported, so the leader never repeats it.",
     file: "effects/host/shell/catch_up.ts",
-    find: 'report({ type: "SnapshotStatus", peer, arrived: status === "Acknowledged" || status === "Over" });',
+    find: 'report({ type: "SnapshotStatus", peer, arrived });',
     replace: "",
     ...caughtBy("startHost, rule 3:"),
   },

@@ -175,4 +175,28 @@ export const HOST_FORWARDING: readonly Mutant[] = [
     replace: "true",
     ...BY_READS,
   },
+  {
+    name: "forward-watches-too-late",
+    description: "FWD-6. A sender misses its command at an index that a deposed leader's entry had in its log.",
+    file: "core/host/forwarding/watch.ts",
+    find: "last.term === term ? last.index : applied.index",
+    replace: "last.index",
+    ...caughtBy("forward, FWD-6: a command that takes", TESTS),
+  },
+  {
+    name: "forward-replies-to-another",
+    description: "A reply goes to the first caller that still waits.",
+    file: "effects/host/shell/forwarding/sender.ts",
+    find: "requests[effect.position]?.",
+    replace: "[...batch.requests][0]?.",
+    ...caughtBy("forward: each caller gets its own", TESTS),
+  },
+  {
+    name: "forward-fills-out-of-order",
+    description: "FWD-1. A small command overtakes a large one to fill a batch.",
+    file: "effects/host/shell/requests.ts",
+    find: "(first, request.data)) return;",
+    replace: "(first, request.data)) break;",
+    ...caughtBy("forward, FWD-1: a small command", TESTS),
+  },
 ];
