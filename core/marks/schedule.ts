@@ -7,6 +7,9 @@ const MARKS_PER_CHECK = 12;
 /** Hashing may take at most this share of the time. */
 const MAX_DUTY = 0.01;
 
+/** One mark stretches the period at most by this power of two, because its process may merely have been paused. */
+const MAX_GROWTH = 4;
+
 /** Replaying a long log crosses many periods at once, so marks are also this many periods apart on the local clock. */
 const MIN_GAP_PERIODS = 0.25;
 
@@ -54,8 +57,8 @@ export function isMarkDue(
 }
 
 /** The schedule after hashing the state at `last.index` has taken `durationMs`. */
-export function afterHashing({ baseMs }: Schedule, last: Schedule["last"], durationMs: number): Schedule {
-  return { baseMs, periodMs: checkPeriodMs(baseMs, durationMs), last };
+export function afterHashing({ baseMs, periodMs }: Schedule, last: Schedule["last"], durationMs: number): Schedule {
+  return { baseMs, periodMs: Math.min(checkPeriodMs(baseMs, durationMs), MAX_GROWTH * periodMs), last };
 }
 
 /**

@@ -16,6 +16,7 @@ import "../examples/runtimes_test.ts";
 import "../examples/scheduler_test.ts";
 import "../frameworks/apps_test.ts";
 import "../frameworks/guide_test.ts";
+import "../host/adapter/state_hash_test.ts";
 import "../host/adapter/state_machine_of_test.ts";
 import "../host/callbacks_test.ts";
 import "../host/catch_up_test.ts";

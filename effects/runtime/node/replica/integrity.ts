@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import { type Differs, responseToDifference } from "../../../../core/marks/replay.ts";
+import { wait } from "../../clock/clock.ts";
 import { REPLAY_ADVICE, replicaAdvice } from "../../findings/difference_advice.ts";
 import type { AlertCode } from "../../findings/finding.ts";
 import type { LogFields } from "../../logging/logger.ts";
@@ -23,6 +24,9 @@ export const INTEGRITY_PROBLEM = "IntegrityProblem";
 
 /** A replica that diverges again this soon has a non-deterministic state machine, which a repair cannot fix. */
 const REPAIR_COOLDOWN_MS = 60 * 60_000;
+
+/** How long a requested repair waits for a donor that has not connected since this node's start. */
+const CONNECT_MS = 3_000;
 
 type IntegrityParts = ReplicaCheckParts & StateRepairParts & {
   readonly applier: { readonly awaitedIndex: number };
@@ -78,8 +82,18 @@ export class Integrity {
 
   /** Starts replacing the state on the operator's decision. Resolves with the reason if it cannot. */
   async repairFrom(donor: NodeId): Promise<string | null> {
-    const { identity: { id }, logger } = this.#parts;
-    if (!peersOf(this.#parts).includes(donor)) return `The donor must be a member other than node ${id}, got ${donor}.`;
+    const { clock, engine, identity: { id }, logger, settings, signal } = this.#parts;
+    if (donor === id || !engine.node.configuration.members.includes(donor)) {
+      return `The donor must be a member other than node ${id}, got ${donor}.`;
+    }
+    // A program may call this right after its start, before the donor has connected.
+    const deadline = clock.now() + CONNECT_MS;
+    while (!peersOf(this.#parts).includes(donor)) {
+      if (clock.now() >= deadline || signal.aborted) {
+        return `Node ${donor} is not connected, or its release is too old.`;
+      }
+      await wait(settings.tickMs, clock, signal);
+    }
     // A node that waits for a repair serves nothing, so it must not start one that cannot finish.
     if (await ask(this.#parts, donor, { type: "Digests" }) === null) return `Node ${donor} does not answer.`;
     const reason = `The operator has requested the state of node ${donor}.`;

@@ -288,8 +288,9 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     const isCorrupt = STRICT_CHANGES in this.#environment.plan
       ? this.#hasBeenCorrupt
       : faults.flippedBits + faults.corruptStates + faults.corruptLogs > 0;
-    // Every node reports a replica that differs.
-    if (isCorrupt || faults.divergedStates > 0) tell(sentence);
+    // Every node reports a replica that differs. An injected divergence changes only digests, so no fault excuses a mark.
+    const isMark = fields.check === "replay" || (fields.check === "peers" && this.#bare?.digest === undefined);
+    if (!isMark && (isCorrupt || faults.divergedStates > 0)) tell(sentence);
     else fail("Integrity checks pass", sentence);
   }
 

@@ -2,6 +2,11 @@
 import type { Mutant } from "../mutant.ts";
 import { caughtBy } from "./host.ts";
 
+function caughtInMarks(test: string, subject: string): ReturnType<typeof caughtBy> {
+  const file = `tests/runtime/node/replica/marks/${subject}_landing_test.ts`;
+  return { area: "shell", detector: { by: "tests", file, filter: test }, expected: [test] };
+}
+
 export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-shares-replies",
@@ -18,6 +23,46 @@ export const MACHINES: readonly Mutant[] = [
     find: "applied = index;",
     replace: "",
     ...caughtBy("a second start on one result", "adapter/state_machine_of_test.ts"),
+  },
+  {
+    name: "simulator-drops-marks",
+    description: "The simulator's wrapper of a machine hides its hash, so no mark is compared.",
+    file: "effects/testing/sim/checks/replicas.ts",
+    find: "[ADAPTER_HOOKS]: adapterHooksOf(machine)",
+    replace: "",
+    ...caughtInMarks("simulate compares marks", "simulation"),
+  },
+  {
+    name: "strict-node-serves-unchecked-state",
+    description: "With `strictReplay`, a read sees a changed state before the node stops.",
+    file: "effects/runtime/node/replica/marks.ts",
+    find: "withholdsState: settings.strictReplay",
+    replace: "withholdsState: false",
+    ...caughtInMarks("strictReplay shows nothing of a changed state after a close", "replay"),
+  },
+  {
+    name: "snapshot-precedes-replay-check",
+    description: "A requested snapshot stores a changed state before the replay is checked.",
+    file: "effects/runtime/node/replica/apply.ts",
+    find: "replay === null ? this.#atRest.splice(0) : []",
+    replace: "this.#atRest.splice(0)",
+    ...caughtInMarks("strictReplay shows nothing of a changed digest after a kill", "replay"),
+  },
+  {
+    name: "changed-nodes-vote",
+    description: "Two nodes whose replay has differed overwrite the one that is right.",
+    file: "effects/runtime/node/replica/replica_check.ts",
+    find: " || this.#parts.marks.isInDoubt",
+    replace: "",
+    ...caughtInMarks("two changed nodes do not overwrite", "replay"),
+  },
+  {
+    name: "samples-reach-old-peers",
+    description: "A peer of 0.14.0 gets samples, and therefore ignores the digests beside them.",
+    file: "effects/runtime/node/replica/replica_check.ts",
+    find: "cluster.wantsSamples(to)",
+    replace: "marks.hasSamples",
+    ...caughtInMarks("beside 0.14.0", "simulation"),
   },
   {
     name: "check-machine-takes-uncommitted-entries",

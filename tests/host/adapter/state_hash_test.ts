@@ -1,0 +1,98 @@
+import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
+import { hashState } from "../../../effects/host/adapter/state_hash.ts";
+import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { times } from "../../support/times.ts";
+
+const hashes = (state: unknown, index = 7) => [hashState(state, "sample", index), hashState(state, "whole", index)];
+
+const SMALL = { a: [1, -2.5, "é😀", null, true, false], b: { c: {}, d: [], e: "x".repeat(100) } };
+
+function table(rows: number, row = (i: number): unknown => ({ id: i, tags: ["a"], name: `user ${i}` })) {
+  return Object.fromEntries(Array.from({ length: rows }, (_, i) => [`key ${i}`, row(i)]));
+}
+
+/** A state that a snapshot does not distinguish from `value`. */
+function disguised(value: unknown, random: Random): unknown {
+  if (value === 0) return -0;
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => disguised(item, random));
+  const fields = Object.entries(value).reverse()
+    .flatMap((
+      [key, field],
+    ) => [[key, disguised(field, random)], ...random.next() < 0.5 ? [[`no ${key}`, undefined]] : []]);
+  return Object.assign(random.next() < 0.5 ? {} : Object.create(null), Object.fromEntries(fields));
+}
+
+// Marks are stored, so a failure of these two tests means that the next release raises false alarms.
+Deno.test("the hash of a small state is that of 0.15.0", () => {
+  assertEquals(hashes(SMALL), ["689c2ffc", "689c2ffc"]);
+});
+
+landingTest("the hashes of a large state are those of 0.15.0", () => {
+  const state = { rows: table(40_000), list: Array.from({ length: 50_000 }, (_, i) => i), text: "abc".repeat(400_000) };
+  assertEquals([...hashes(state), hashState(state, "sample", 8)], ["9d1afeee", "ad1679d9", "30cd73b"]);
+});
+
+Deno.test("different values and shapes have different hashes", () => {
+  const states = [null, true, false, 0, 1, 2 ** 53, 0.1, "", "0", "ab", "ba", [], {}, [[]], [null], [1, 2], [2, 1], [[
+    1,
+  ], 2]];
+  const objects = [{ a: null }, { b: null }, { a: 1, b: 2 }, { a: 2, b: 1 }, { a: { b: 1 } }, new Date(1), new Date(2)];
+  const all = [...states, ...objects].map((state) => hashState(state, "sample", 1));
+  assertEquals(new Set(all).size, all.length);
+});
+
+Deno.test("a cycle, too great a depth and a getter that throws give no hash", () => {
+  const cycle: Record<string, unknown> = {};
+  Object.assign(cycle, { left: cycle, right: cycle });
+  const nested = (depth: number): unknown => depth === 0 ? null : [nested(depth - 1)];
+  const throwing = Object.defineProperty({}, "a", { enumerable: true, get: () => JSON.parse("") });
+  for (const state of [cycle, nested(501), throwing]) assertEquals(hashes(state), [null, null]);
+  assertNotEquals(hashState(nested(500), "whole", 1), null);
+});
+
+landingTest("the order of keys, undefined fields and the sign of zero change no hash, at any size", () => {
+  const random = seededRandom(1);
+  // The second and third are just below and above the size of a sample.
+  const states = [SMALL, table(99_999, () => 0), table(100_000, () => 0), {
+    a: table(30, () => table(1_000)),
+    b: SMALL,
+  }];
+  for (const state of states) {
+    for (let index = 0; index < times(10, 1); index++) {
+      assertEquals(hashes(disguised(state, random), index), hashes(state, index));
+    }
+  }
+});
+
+landingTest("a sample covers all of a state that fits it, and the small fields beside a large table", () => {
+  const fitting = { tables: table(10, () => table(9_000, () => 1)) };
+  assertEquals(hashState(fitting, "sample", 1), hashState(fitting, "whole", 1));
+  const rows = table(60_000);
+  assertNotEquals(
+    hashState({ rows, settings: { fee: 2 } }, "sample", 1),
+    hashState({ rows, settings: { fee: 3 } }, "sample", 1),
+  );
+});
+
+releaseTest("samples of a large state differ from index to index, and each visits a bounded part", () => {
+  let visits = 0;
+  const counted = (i: number) => Object.defineProperty({}, "id", { enumerable: true, get: () => (visits++, i) });
+  for (
+    const collect of [(rows: Record<string, unknown>): unknown => rows, (rows: object): unknown => Object.values(rows)]
+  ) {
+    const [right, wrong] = [table(110_000, (i) => ({ id: i })), table(110_000, (i) => ({ id: i < 20 ? -1 : i }))].map(
+      collect,
+    );
+    const noticed = Array.from(
+      { length: 12 },
+      (_, index) => hashState(right, "sample", index) !== hashState(wrong, "sample", index),
+    );
+    assertEquals(new Set(noticed).size, 2);
+    visits = 0;
+    hashState(collect(table(300_000, counted)), "sample", 1);
+    assertGreater(visits, 1_000);
+    assertLess(visits, 100_000);
+  }
+});

@@ -1,0 +1,248 @@
+// Runs a service through a seeded series of everyday events, and optionally plants one mistake in it.
+//
+// Before it plants the mistake, a run fails if any node has raised an alarm, or if the nodes have different states.
+import { assertEquals } from "@std/assert";
+import { isDeepStrictEqual } from "node:util";
+import * as raft from "../../../../../effects/mod.ts";
+import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/runtime/node/contract/adapter_hooks.ts";
+import { right } from "../../../../support/either.ts";
+import { type Machine, type Options, PERIOD_MS, Service } from "./service.ts";
+
+export const MISTAKES = ["random number", "clock", "changed rule"] as const;
+export type Mistake = typeof MISTAKES[number];
+
+export interface Outcome {
+  readonly alarms: readonly string[];
+  /** How often a node has hashed its state at an index that it had hashed before its restart. */
+  readonly replayChecks: number;
+  /** How often a node has hashed a sample at an index at which a peer has too. */
+  readonly commonSamples: number;
+  readonly events: readonly string[];
+  /** Set if the mistake has changed no acknowledged row and left the nodes equal, as when snapshots cover every command. */
+  readonly isHarmless: boolean;
+}
+
+/** What varies between the releases of the service. None of it but `mistake` changes a logged command. */
+interface Code {
+  appVersion: number;
+  reordersKeys: boolean;
+  /** The command on which `apply` throws after half of its changes. */
+  throwsOn: string | null;
+  knowsSwitch: boolean;
+  skipEntries: readonly number[];
+  mistake: Mistake | null;
+}
+
+class Run {
+  readonly service: Service;
+  readonly events: string[] = [];
+  readonly counts = { replayChecks: 0, commonSamples: 0 };
+  readonly code: Code = {
+    appVersion: 1,
+    reordersKeys: false,
+    throwsOn: null,
+    knowsSwitch: false,
+    skipEntries: [],
+    mistake: null,
+  };
+  /** The release of raftfold on the nodes that have not been upgraded. */
+  readonly libraries = new Map<number, typeof raft>();
+  members = [1, 2, 3];
+  readonly #options: Options;
+  /** The nodes that have hashed their state, by kind and index. */
+  readonly #hashed = new Map<string, Set<number>>();
+
+  constructor(seed: number) {
+    this.service = new Service({ seed });
+    this.#options = { strictReplay: seed % 2 === 0, compaction: this.pick([{}, { entries: 40, keep: 5 }]) };
+  }
+
+  pick<A>(items: readonly A[]): A {
+    return items[Math.floor(this.service.random.next() * items.length)];
+  }
+
+  #machine(): Machine {
+    const { knowsSwitch, mistake, reordersKeys, throwsOn } = this.code;
+    const { clock, random } = this.service;
+    return {
+      initial: { rows: {} },
+      apply(state, command) {
+        if (command === "upgrade" && knowsSwitch) return [{ version: 2, count: 0, ...state }, null];
+        if (state.count !== undefined) state.count++;
+        if (command === throwsOn) throw new Error("A bug.");
+        const amount = typeof command === "number" ? command : 0;
+        const fee = amount * (mistake === "changed rule" ? 3 : 2);
+        const note = mistake === "clock" ? clock.now() : mistake === "random number" ? random.next() : undefined;
+        state.rows[command] = reordersKeys
+          ? { note, change: -0, fee, amount }
+          : { amount, fee, change: 0, ...note && { note } };
+        return [state, null];
+      },
+    };
+  }
+
+  async start(id: number): Promise<void> {
+    const library = this.libraries.get(id) ?? raft;
+    const inner = library.stateMachineOf(this.#machine());
+    const hooks = adapterHooksOf(inner);
+    const hashState = (kind: "sample" | "whole", index: number) => {
+      const nodes = this.#hashed.get(`${kind} ${index}`) ?? new Set();
+      if (nodes.has(id)) this.counts.replayChecks++;
+      else if (kind === "sample" && nodes.size > 0) this.counts.commonSamples++;
+      this.#hashed.set(`${kind} ${index}`, nodes.add(id));
+      return hooks?.hashState?.(kind, index) ?? null;
+    };
+    const stateMachine = { ...inner, ...hooks && { [ADAPTER_HOOKS]: { ...hooks, hashState } } };
+    const { appVersion, skipEntries } = this.code;
+    const skips = skipEntries.length > 0 && { skipEntries };
+    await this.service.start(id, this.#machine(), { ...this.#options, ...skips, appVersion, library, stateMachine });
+  }
+
+  async startAll(): Promise<void> {
+    for (const id of this.members) await this.start(id);
+  }
+
+  /** Restarts one node at a time under load. */
+  async deploy(): Promise<void> {
+    for (const id of this.members) {
+      this.libraries.delete(id);
+      await this.start(id);
+      await this.write();
+    }
+  }
+
+  /** Stops writing after an alarm, because a strict node may have stopped. */
+  async write(): Promise<void> {
+    const { service } = this;
+    const gapMs = this.pick([0, 100, PERIOD_MS / 3]);
+    for (let count = this.pick([1, 4, 8]); count > 0 && service.alarms.length === 0; count--) {
+      await service.wait(service.node(this.pick(this.members)).propose(++service.written));
+      await service.clock.advance(gapMs);
+    }
+  }
+
+  /** Commits a command that stops every node, and returns its index. */
+  async poison(): Promise<number> {
+    const { service } = this;
+    this.code.throwsOn = `poison ${this.events.length}`;
+    await this.deploy();
+    const reason = service.wait(Promise.race(this.members.map((id) => service.node(id).stopped)));
+    void service.node(1).propose(this.code.throwsOn, { timeoutMs: 30_000 });
+    const index = Number(/skipEntries: \[(\d+)\]/.exec(JSON.stringify(await reason))?.[1]);
+    await service.clock.advance(PERIOD_MS);
+    for (const id of this.members) await service.close(id);
+    return index;
+  }
+}
+
+const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
+  idle: ({ service }) => service.settle(),
+  restart: (run) => run.start(run.pick(run.members)),
+  async kill(run) {
+    const id = run.pick(run.members);
+    await run.service.kill(id);
+    await run.start(id);
+  },
+  async "power failure"(run) {
+    await run.service.kill(...run.members);
+    await run.startAll();
+  },
+  async "lagging member"(run) {
+    const [{ service }, id] = [run, run.pick(run.members.slice(1))];
+    await service.close(id);
+    await service.write(50);
+    await run.start(id);
+  },
+  compact: (run) => run.service.wait(run.service.node(run.pick(run.members)).compact()),
+  async repair(run) {
+    for (const id of run.members) await run.service.state(id);
+    await run.service.repair(run.pick(run.members.slice(1)), 1);
+  },
+  async restore(run) {
+    await run.service.restoreFromBackup();
+    run.members = [1, 2, 3];
+    run.code.skipEntries = [];
+    await run.startAll();
+  },
+  async join(run) {
+    if (run.members.includes(4)) return;
+    await run.start(4);
+    right(
+      await run.service.wait(run.service.node(1).changeMembers({ add: new Map([[4, "n4"]]) }, { timeoutMs: 60_000 })),
+    );
+    run.members = [...run.members, 4];
+  },
+  async "full disk"(run) {
+    await run.service.clock.advance(500);
+    const disk = run.service.disk(run.pick(run.members));
+    disk.resize(disk.used() + 4_096);
+    await run.service.settle();
+    disk.resize(Infinity);
+  },
+  async "reordered keys"(run) {
+    run.code.reordersKeys = !run.code.reordersKeys;
+    await run.deploy();
+  },
+  async "the guide's release"(run) {
+    Object.assign(run.code, { knowsSwitch: true, appVersion: run.code.appVersion + 1 });
+    await run.deploy();
+    await run.service.propose("upgrade");
+  },
+  async "fixed apply"(run) {
+    await run.poison();
+    run.code.throwsOn = null;
+    await run.startAll();
+  },
+  async skipEntries(run) {
+    run.code.skipEntries = [...run.code.skipEntries, await run.poison()];
+    await run.startAll();
+  },
+};
+
+export const EVENT_NAMES: readonly string[] = Object.keys(EVENTS);
+
+const EVENTS_PER_RUN = 5;
+
+/** With `previous`, the nodes begin on that release of raftfold, and are upgraded in the course of the run. */
+export async function simulateService(
+  seed: number,
+  { mistake, previous }: { readonly mistake?: Mistake; readonly previous?: typeof raft } = {},
+): Promise<Outcome> {
+  const run = new Run(seed);
+  await using service = run.service;
+  for (const id of previous === undefined ? [] : run.members) run.libraries.set(id, previous!);
+  await run.startAll();
+  for (let i = 0; i < EVENTS_PER_RUN; i++) {
+    await run.write();
+    run.libraries.delete(i); // takes effect at the next start of node `i`
+    // The first event goes round the list, so that a few seeds cover all of them.
+    const event = i === 0 ? EVENT_NAMES[seed % EVENT_NAMES.length] : run.pick(EVENT_NAMES);
+    run.events.push(event);
+    await EVENTS[event](run);
+  }
+  await run.deploy();
+  await service.settle();
+  assertEquals(service.alarms, [], `false alarms of seed ${seed} after ${run.events}`);
+  const stateAt = async (id: number) => JSON.parse(JSON.stringify(await service.state(id)));
+  for (const id of run.members) assertEquals(await stateAt(id), await stateAt(1), `seed ${seed}`);
+  const { rows } = await stateAt(1);
+  if (mistake !== undefined) {
+    run.events.push(mistake);
+    Object.assign(run.code, { mistake, appVersion: run.code.appVersion + run.pick([0, 1]) });
+    if (run.pick([true, false])) await run.deploy();
+    else await EVENTS["power failure"](run).then(() => run.write());
+    await service.settle();
+  }
+  let isHarmless = service.alarms.length === 0;
+  for (const id of isHarmless ? run.members : []) {
+    const state = await stateAt(id);
+    isHarmless &&= isDeepStrictEqual(state, await stateAt(1)) &&
+      isDeepStrictEqual({ ...state.rows, ...rows }, state.rows);
+  }
+  return {
+    isHarmless,
+    alarms: service.alarms.map(({ fields, message }) => String(fields.why ?? message)),
+    ...run.counts,
+    events: run.events,
+  };
+}
