@@ -27,8 +27,8 @@ export function replicaAdvice(protocols: readonly string[]): string {
   }
   return [
     FAILING_TEST,
-    "Then deploy the old code or a fix, without `strictReplay`. Call `compact()` at the node whose state you keep and " +
-    "`repairFrom(id)` at the others, restart them, and set the option again if you use it.",
+    "Then deploy the old code or a fix, without `strictReplay`. If the nodes still differ, call `compact()` at the one " +
+    "whose state you keep and `repairFrom(id)` at the others. Restart them, and set the option again if you use it.",
     MANUAL,
   ].join(" ");
 }
