@@ -22,8 +22,10 @@ export interface Outcome {
   readonly scope?: string;
 }
 
-export const ONLY_STEPS_COMPARED = "Steps were compared with the recordings, and no safety rule was checked. " +
-  "To check those, run export --to log and replay its output.";
+export const ONLY_STEPS_COMPARED =
+  "Only the reducer's results were compared with the recordings. That says nothing about the state machine or the " +
+  "health of the cluster, and no safety rule was checked. For the rules, run export --to log and replay its output. " +
+  "For incidents, run explain.";
 
 export interface Conclusion {
   readonly code: ExitCode;

@@ -21,6 +21,7 @@ import { expandPatterns } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 import { withHarmlessEmptyFiles, withNumberedLogs } from "./numbered_logs.ts";
+import { describePackedFile, unreadRecordings } from "./unread_recordings.ts";
 
 export type PathKind = FileKind | "folder";
 
@@ -47,6 +48,8 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
     const named = await withUnreadableLogs(classified);
     const found: FoundRecording[] = [];
     for (const { contents, kind, path } of named) {
+      const packed = kind === "other" || kind === "segment" ? await describePackedFile(path) : null;
+      if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
       if (kind === "other") throw await noRecordingError(path, contents?.skipped);
       if (kind === "folder") { for (const one of contents?.found ?? []) found.push(one); }
       else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
@@ -118,6 +121,17 @@ const RUN_NEEDS_ETCD =
   "--run <name> applies only to etcd-io/raft conformance recordings and logs of tests, not to recordings of nodes.";
 
 async function contentsOf(folder: string): Promise<Contents> {
+  const { found, skipped } = await searchFolder(folder);
+  const isOfSeveralClusters = found.length === 0 && (await clustersBelow(folder)).length > 1;
+  const unread = isOfSeveralClusters ? [] : await unreadRecordings(folder, found.flatMap(({ files }) => files));
+  // Where both searches name a file, the reason that matters more stays.
+  const matters = new Set(skipped.flatMap(({ file, mayHoldMessages }) => mayHoldMessages ? [file] : []));
+  const added = unread.filter(({ file, mayHoldMessages }) => mayHoldMessages || !matters.has(file));
+  const replaced = new Set(added.map(({ file }) => file));
+  return { found, skipped: [...added, ...skipped.filter(({ file }) => !replaced.has(file))] };
+}
+
+async function searchFolder(folder: string): Promise<Contents> {
   const recordings = await recordingsIn(folder).catch((error) => {
     if (codeOf(error) !== "EACCES") throw error;
     throw new BadInput(
