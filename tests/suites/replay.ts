@@ -56,6 +56,7 @@ import "../replay/message_log/paper_terms_test.ts";
 import "../replay/message_log/plain_message_test.ts";
 import "../replay/message_log/record_test.ts";
 import "../replay/message_log/scan_log_test.ts";
+import "../replay/message_log/shell_marks_test.ts";
 import "../replay/message_log/statements_test.ts";
 import "../replay/message_log/translate_test.ts";
 import "../replay/numbered/examples_test.ts";

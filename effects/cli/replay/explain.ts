@@ -8,14 +8,12 @@ import { pipe } from "fp-ts/lib/function.js";
 import { stat } from "node:fs/promises";
 import type { Entry } from "../../../core/entry.ts";
 import { many } from "../../replay/common/describe.ts";
-import { linesOfSentences, Narrator, type Sentence } from "../../replay/common/sentence.ts";
+import { linesOfSentences, type Sentence } from "../../replay/common/sentence.ts";
 import { explainOddities } from "../../replay/explain/anomalies.ts";
-import { describeEntry, type DescribeOptions, type Describer } from "../../replay/explain/describe_entry.ts";
-import { explainFindings, findingsInRanges, type KnownElsewhere } from "../../replay/explain/findings.ts";
-import { formatExtent, isDated, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
-import { describeKvData } from "../../replay/explain/kv_data.ts";
+import { describeEntry, type DescribeOptions } from "../../replay/explain/describe_entry.ts";
+import { explainFindings, findingsInRanges } from "../../replay/explain/findings.ts";
+import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
 import { explainLeadership } from "../../replay/explain/leadership.ts";
-import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";
 import {
   describeGroup,
   explainLoggedEntry,
@@ -30,30 +28,25 @@ import type { CheckedGroup, LogStory } from "../../replay/message_log/check/chec
 import { describeReport, type LogReport } from "../../replay/message_log/report/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
-import { findLogs, findSkippedLinks, isPipe, LINK_NOT_FOLLOWED, readLogLines } from "../../replay/open/log_files.ts";
+import { findSkippedLinks, LINK_NOT_FOLLOWED } from "../../replay/open/log_files.ts";
 import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
+import { unreadRecordings } from "../../replay/open/unread_recordings.ts";
 import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
-import type { Finding } from "../../runtime/findings/finding.ts";
-import { nextSteps } from "../../runtime/findings/next_steps.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { attempt, attemptNow, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
+import { refused } from "../../runtime/input/bad_input.ts";
+import { escapeControls } from "../../runtime/logging/writers.ts";
+import { attempt, attemptNow, orThrow, type Problem } from "../../runtime/problem.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { answerQuery, type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
+import { type DataModule, loadDataModule, wordsForLog, wordsForRecording } from "./explain_data.ts";
+import { explainLogsOnly, readLogs } from "./explain_logs.ts";
 import { type CommandInput, NotFound, openInput, remainingBytes, ReplayDiverged } from "./input.ts";
-import { loadModule, loadReducer } from "./load_module.ts";
+import { loadReducer } from "./load_module.ts";
 import type { ExplainOptions } from "./options.ts";
-import {
-  formatTimeRange,
-  hasTimeOption,
-  resolveTimeRange,
-  resolveTimeRangeIn,
-  type TimeOptions,
-} from "./time_options.ts";
+import { formatTimeRange, hasTimeOption, resolveTimeRange } from "./time_options.ts";
 
 /** The timeline of each cluster, with the chapters to print before their explanation. */
 interface PrefacedTimelines {
@@ -74,13 +67,13 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
     TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
     TE.flatMap((paths) => openInput(paths, output, { run })),
     TE.map((input) => ({ input })),
-    TE.bindW("words", () => data === undefined ? TE.right({}) : loadDescriber(data)),
+    TE.bindW("module", () => loadDataModule(data)),
     TE.bindW("log", ({ input }) => TE.fromEither(attemptNow(() => foreignLogOf(input.recordings)))),
-    TE.bindW("explained", ({ input, log, words }) =>
+    TE.bindW("explained", ({ input, log, module }) =>
       // With another reducer, the question is what that reducer does.
       log === null || options.with !== undefined
-        ? explainRecordings(input, options, words)
-        : TE.fromEither(explainForeignLog(log, options, words))),
+        ? explainRecordings(input, options, module)
+        : TE.fromEither(explainForeignLog(log, options, wordsForLog(module)))),
     TE.map(({ explained: { chapters, timelines }, input }): ExitCode => {
       const reports = reportsOf(input.recordings);
       const violations = reports.flatMap((one) => one.violations);
@@ -98,17 +91,19 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
 function explainRecordings(
   input: CommandInput,
   options: ExplainOptions,
-  words: DescribeOptions,
+  module: DataModule | undefined,
 ): TaskEither<Problem, Explanation> {
   const isOverview = !needsPayloads(options) && options.term === undefined;
   const reports = reportsOf(input.recordings);
+  const wordsFor = (timeline: Timeline): DescribeOptions =>
+    reports.length > 0 ? wordsForLog(module) : wordsForRecording(timeline, module);
   const source = { hasOwnHost: reports.length > 0, hasFailed: reports.some(({ verdict }) => verdict === "failed") };
   return pipe(
     loadTimelines(input, options),
     TE.flatMap(({ preface, timelines }) =>
       pipe(
         timelines,
-        T.traverseSeqArray((timeline) => buildChapters(timeline, options, words, source)),
+        T.traverseSeqArray((timeline) => buildChapters(timeline, options, wordsFor(timeline), source)),
         T.map((answers) => combineClusters(timelines, answers)),
         TE.map((chapters) => ({
           timelines,
@@ -130,7 +125,12 @@ async function withoutEmptyDirectories(paths: readonly string[], output: Output)
   }
   if (empty.length === paths.length) return paths;
   for (const path of empty) {
-    output.err(`Skipped ${path}: it holds no recording. A node records nothing until it has an id.`);
+    const [unread] = await unreadRecordings(path, []);
+    output.err(
+      unread === undefined
+        ? `Skipped ${path}: it holds no recording. A node records nothing until it has an id.`
+        : escapeControls(`Skipped ${unread.file}: ${unread.reason}.`),
+    );
   }
   return paths.filter((path) => !empty.includes(path));
 }
@@ -202,7 +202,10 @@ function withSafetyReport(
   const reports = reportsOf(recordings);
   const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
   const isIllustration = reports.some((report) => report.isIllustration);
-  if (!isIllustration && reports.every(({ violations }) => violations.length === 0)) {
+  // A shell breaks no rule of its own accord, so such a hint names the fault of its storage or network.
+  const hasFaultyPart = findingsBehind(recordings).flatMap(({ story }) => story.groups)
+    .some(({ result: { hostHints, shell } }) => shell !== undefined && hostHints.length > 0);
+  if (!isIllustration && !hasFaultyPart && reports.every(({ violations }) => violations.length === 0)) {
     return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
   }
   if (findingsBehind(recordings).every(({ log }) => log.native?.isRecorded)) {
@@ -293,30 +296,6 @@ function loadTimelines(input: CommandInput, options: ExplainOptions): TaskEither
       preface: [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }],
     };
   });
-}
-
-/** Loads the `--data` module. Its default export is tried before the RaftKV describer. */
-function loadDescriber(specifier: string): TaskEither<Problem, DescribeOptions> {
-  return pipe(
-    loadModule(specifier),
-    TE.map((module) => module.default),
-    TE.filterOrElse(isFunction, () => new BadInput(`${specifier}: the default export must be a function.`)),
-    TE.map((describe) => {
-      const describer: Describer = (data) => {
-        try {
-          const said = describe(data);
-          return typeof said === "string" ? said : describeKvData(data);
-        } catch (error) {
-          throw new BadInput(`${specifier}: the default export threw on a command (${reasonOf(error)}).`);
-        }
-      };
-      return { describe: describer };
-    }),
-  );
-}
-
-function isFunction(value: unknown): value is (data: Uint8Array) => unknown {
-  return typeof value === "function";
 }
 
 function formatChapters(chapters: readonly Chapter[]): readonly string[] {
@@ -417,116 +396,4 @@ function chaptersOf(
   if (chapters.length <= MAX_GROUPS) return chapters;
   const text = `The log has ${many(chapters.length - MAX_GROUPS, "more group")}. --run <name> selects a test.`;
   return [...chapters.slice(0, MAX_GROUPS), { title: "", sentences: [{ depth: 0, text, steps: [] }] }];
-}
-
-interface LogEvidence {
-  readonly elsewhere: KnownElsewhere;
-  /** Errors that match no finding, and the line counts. */
-  readonly rest: readonly Sentence[];
-}
-
-/** The maximum number of log lines shown per finding. */
-const MAX_LISTED = 5;
-/** Log lines up to this long before or after the recordings are included. */
-const MARGIN_MS = 60_000;
-
-/** Reads the logs at `paths` and matches their lines to `findings`. A null `range` means the whole timeline. */
-function readLogs(
-  timeline: Timeline,
-  paths: readonly string[],
-  { findings, range }: { readonly findings: readonly Finding[]; readonly range: TimeRange | null },
-): TaskEither<Problem, LogEvidence> {
-  const extent = timeRangeOf(timeline);
-  if (extent === null || !isDated(extent)) {
-    return TE.left(new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."));
-  }
-  const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
-  return pipe(
-    collectNotes(paths, new LogNotes(findings.map((finding) => toIncident(finding, extent)), whole)),
-    TE.map(({ files, notes }) => buildLogEvidence(notes, files.length, extent)),
-  );
-}
-
-/** Lists the incidents, errors and warnings in the logs at `paths`, for when there is no recording. */
-function explainLogsOnly(
-  paths: readonly string[],
-  options: TimeOptions,
-): TaskEither<Problem, readonly Sentence[]> {
-  const all = collectNotes(paths, new LogNotes([], { from: -Infinity, to: Infinity }));
-  // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
-  const chosen = !hasTimeOption(options) ? all : pipe(
-    attempt(() => refusePipes(paths)),
-    TE.flatMap(() => all),
-    TE.flatMapEither(({ notes }) => resolveTimeRangeIn(notes.extent, options)),
-    TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
-  );
-  return pipe(
-    chosen,
-    TE.map(({ files, notes: { elsewhere, extent, fullDisks, known } }) => {
-      const narrator = new Narrator();
-      if (extent === null || elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
-      else for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
-      for (const step of nextSteps(fullDisks, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
-      narrator.say(
-        0,
-        `Read ${many(known, "line")} in ${
-          many(files.length, "file")
-        }. Recordings (serve --record) would also show elections and messages.`,
-      );
-      return narrator.sentences;
-    }),
-  );
-}
-
-async function refusePipes(paths: readonly string[]): Promise<void> {
-  for (const path of paths) {
-    if (await isPipe(path)) {
-      throw new BadInput(`--logs: ${path} is a pipe, but a time option reads the log twice. Save it to a file first.`);
-    }
-  }
-}
-
-function collectNotes(
-  paths: readonly string[],
-  notes: LogNotes,
-): TaskEither<Problem, { readonly files: readonly string[]; readonly notes: LogNotes }> {
-  return attempt(async () => {
-    const files = await findLogs(paths);
-    for (const file of files) await notes.read(readLogLines(file));
-    if (notes.known === 0) {
-      throw new BadInput(
-        `--logs: ${paths.join(", ")}: no node log lines found. serve logs to standard error, and ` +
-          "start to <data>/<node>/node.log.",
-      );
-    }
-    return { files, notes };
-  });
-}
-
-function buildLogEvidence(notes: LogNotes, files: number, extent: TimeRange): LogEvidence {
-  const { elsewhere, foreign, known } = notes;
-  const incidents = elsewhere.filter(({ finding }) => finding !== null);
-  const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");
-  const narrator = new Narrator();
-  for (const line of formatNotes(errors, extent)) narrator.say(0, line);
-  const skipped = foreign === 0 ? "" : ` Skipped: ${many(foreign, "line")} in an unrecognized format.`;
-  narrator.say(0, `Read: ${many(known, "node log line")} in ${many(files, "file")}.${skipped}`);
-  return {
-    elsewhere: {
-      findings: notes.fullDisks,
-      incidents: incidents.map(({ node, text }) => `${text} This appears only in the log of node ${node}.`),
-      of: (finding) => formatNotes(notes.of(finding), extent),
-    },
-    rest: narrator.sentences,
-  };
-}
-
-function formatNotes(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
-  const lines = notes.slice(0, MAX_LISTED).map((note) => formatNote(note, extent));
-  const more = notes.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
-  return more === 0 ? lines : [...lines, `And ${many(more, "other log line")}.`];
-}
-
-function toIncident({ cause, from, to }: Finding, extent: TimeRange): LogIncident {
-  return { from, to: to ?? extent.to, nodes: nodesOf(cause), finding: cause.type };
 }

@@ -28,6 +28,8 @@ const MAX_LISTED_LINKS = 8;
 export function explainOddities(timeline: Timeline): readonly Sentence[] {
   const narrator = new Narrator();
   narrateRefusalsAndFaults(timeline, narrator);
+  // The rest would take the two processes for one that has restarted.
+  if (timeline.duplicateId !== undefined) return narrator.sentences;
   narrateRejections(timeline, narrator);
   narrateReplaced(timeline, narrator);
   narrateLosses(timeline, narrator);

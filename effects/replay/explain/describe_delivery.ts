@@ -12,12 +12,13 @@ import type { SentDelivery } from "../timeline/index/steps.ts";
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
 export function whyNotReceived(
   timeline: Timeline,
-  { fate, ignored, isSuperseded, sent, to }: SentDelivery,
+  { fate, ignored, isSuperseded, message, sent, to }: SentDelivery,
   recording: string = `the recording of node ${to}`,
 ): string {
   if (ignored !== undefined) {
     return `node ${to} ignored it in step ${ignored.step}, because ${whyIgnored(ignored)}`;
   }
+  if (isSuperseded && carriesData(message)) return "it was lost, or its host withheld it as a repetition";
   if (isSuperseded) return "its host may have omitted it, because the next append followed at once";
   if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";
@@ -26,11 +27,18 @@ export function whyNotReceived(
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
 export function whyNoneReceived(timeline: Timeline, sent: readonly SentDelivery[]): string {
-  const notLost = sent.find(({ fate }) => fate === "unknown") ?? sent.findLast(({ ignored }) => ignored !== undefined);
+  // A repetition that may have been withheld says nothing about the link.
+  const certain = sent.filter(({ isSuperseded, message }) => !isSuperseded || !carriesData(message));
+  const notLost = (certain.length > 0 ? certain : sent).find(({ fate }) => fate === "unknown") ??
+    sent.findLast(({ ignored }) => ignored !== undefined);
   if (notLost !== undefined) return whyNotReceived(timeline, notLost);
   const lost = sent.find(({ fate }) => fate === "lost");
-  const known = lost ?? sent[0];
+  const known = lost ?? certain[0];
   return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);
+}
+
+function carriesData(message: SentDelivery["message"]): boolean {
+  return message.type !== "Append" || message.entries.length > 0;
 }
 
 /** Raft does not report the failure of a forwarded request to the node that forwarded it. */

@@ -8,6 +8,7 @@ import { findingsOf, nextStepsOf } from "../findings/findings_of.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import type { TimeRange } from "./format_time.ts";
+import type { ReplicaAlarm } from "./replica_alarms.ts";
 import { overlap } from "./parse_time.ts";
 import { isPlannedMove } from "../../runtime/findings/move_reasons.ts";
 
@@ -19,6 +20,8 @@ export interface KnownElsewhere {
   readonly incidents: readonly string[];
   /** Findings that the recordings do not show. */
   readonly findings?: readonly Finding[];
+  /** The nodes' alarms about their replicas, which may have no time. */
+  readonly alarms?: readonly ReplicaAlarm[];
   /** Returns extra lines for the finding at this index. */
   readonly of: (finding: number) => readonly string[];
 }
@@ -35,12 +38,14 @@ export function explainFindings(
 ): readonly Sentence[] {
   const { at } = timeline.columns;
   const narrator = new Narrator();
+  const { alarms = [] } = elsewhere;
+  for (const { text } of alarms) narrator.say(0, text);
   if (!(at[at.length - 1] > at[0])) return narrator.sentences;
   const all = findings ?? findingsOf(timeline);
   const others = elsewhere.findings ?? [];
   // The caller may have selected the notes of a time range, which say nothing about the rest.
   const hasOnlyNotes = all.length === 0 || (all.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove));
-  if (hasOnlyNotes && others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
+  if (hasOnlyNotes && alarms.length + others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
     narrator.say(0, `No problem was found in ${describeScope(timeline, hasOwnHost)}.`);
   }
   for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
@@ -53,7 +58,7 @@ export function explainFindings(
     narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
   }
   for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
-  const known = [...all, ...others];
+  const known = [...all, ...others, ...alarms.map(({ finding }) => finding)];
   // The next steps are commands for raftfold's nodes, which another host of the reducer does not have.
   if (!hasOwnHost && known.some(({ to }) => to === null)) {
     for (const step of nextStepsOf(timeline, known)) narrator.say(0, `Next: ${step}`);

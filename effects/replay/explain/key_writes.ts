@@ -9,7 +9,7 @@ import { isQuery } from "../../kv/machine/transaction_codec.ts";
 import { LeftOut } from "../recording/payload.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
-import type { DescribeOptions } from "./describe_entry.ts";
+import type { DescribeOptions, Describer } from "./describe_entry.ts";
 import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
 import { splitInline } from "../../kv/redis/inline.ts";
 import { findWrites } from "../timeline/index/requests.ts";
@@ -55,6 +55,8 @@ interface KeyMatch {
 export interface KeyOptions extends DescribeOptions {
   /** Match only keys of RaftKV commands, not words in other payloads. */
   readonly onlyKeys?: boolean;
+  /** The text to search, if `describe` abridges it. */
+  readonly fullText?: Describer;
 }
 
 /**
@@ -105,7 +107,7 @@ export function similarKeys(timeline: Timeline, typed: string, limit: number): r
 /** Returns a matcher that finds the keys in RaftKV commands, in `describe` output, or in text payloads. */
 function keyMatcher(
   typed: readonly string[],
-  { describe, onlyKeys = false }: KeyOptions,
+  { describe, fullText = describe, onlyKeys = false }: KeyOptions,
 ): (data: Bytes) => KeyMatch | null {
   const readings = typed.flatMap(keyInterpretations);
   const firstReadings = typed.map((text) => readings.indexOf(keyInterpretations(text)[0]));
@@ -129,14 +131,14 @@ function keyMatcher(
   };
   return (data) => {
     const command = decodeKvEntry(data);
-    if (command === null) return inWords(describe?.(data) ?? (mayName(data) ? printableText(data) : null));
+    if (command === null) return inWords(fullText?.(data) ?? (mayName(data) ? printableText(data) : null));
     let [reading, key] = [Infinity, ""];
     const part = partAffectingKey(command, (one) => {
       const found = readingOf(one);
       if (found >= 0 && found < reading) [reading, key] = [found, quoted(one)];
       return found >= 0;
     });
-    if (part === null) return inWords(describe?.(data) ?? null);
+    if (part === null) return inWords(fullText?.(data) ?? null);
     const others = new Set(keysChangedBy(command).map(keyText)).size - new Set(keysChangedBy(part).map(keyText)).size;
     const along = others > 0 ? `, along with ${others} other ${others === 1 ? "key" : "keys"}` : "";
     const onlyIf = part.type === "Transaction" && part.expected.length > 0

@@ -81,6 +81,12 @@ export function decodeKvEntry(data: Bytes): KvCommand | null {
     : null;
 }
 
+/** The bytes of the command in an entry of `startNode`, or null if the entry has none. */
+export function commandIn(data: Bytes): Bytes | null {
+  const envelope = decodeValidEnvelope(data);
+  return envelope !== null && "command" in envelope ? envelope.command : null;
+}
+
 /** A short description of a RaftKV command. */
 export function describeKvCommand(command: KvCommand): string {
   return `${describeCommand(command)}${command.cf === "default" ? "" : ` in column family ${command.cf}`}`;

@@ -4,6 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { formatTime, type TimeRange } from "./format_time.ts";
 import { overlap } from "./parse_time.ts";
+import { type ReplicaAlarm, replicaAlarmIn } from "./replica_alarms.ts";
 
 /** A log message and its repetitions. */
 export interface LogNote {
@@ -12,8 +13,10 @@ export interface LogNote {
   readonly level: string;
   /** The message with the fields of its first occurrence. */
   readonly text: string;
-  /** The time of the first occurrence. */
+  /** The time of the first occurrence, or NaN. */
   readonly at: number;
+  /** The file of a message without a time. The default logger names no node either. */
+  readonly file?: string | undefined;
   /** The type of finding that the message reports, if any. */
   readonly finding: string | null;
   /** The duration of that finding, or else the time of the line. */
@@ -37,6 +40,8 @@ export interface LogIncident extends TimeRange {
 export class LogNotes {
   /** The number of lines written by nodes. */
   known = 0;
+  /** The number of those that have no time. */
+  undated = 0;
   /** The number of unrecognized lines. */
   foreign = 0;
   /** From the earliest to the latest line read. */
@@ -47,6 +52,7 @@ export class LogNotes {
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
   readonly #whole: TimeRange;
+  readonly #alarms = new Map<string, ReplicaAlarm>();
 
   /** Lines outside the time range `whole` are ignored. */
   constructor(subjects: readonly LogIncident[], whole: TimeRange) {
@@ -63,6 +69,11 @@ export class LogNotes {
   /** Incidents that appear only in the logs, and messages that match no incident. */
   get elsewhere(): readonly LogNote[] {
     return sortNotes(this.#elsewhere, []);
+  }
+
+  /** The first alarm of each kind about each node's replica. */
+  get alarms(): readonly ReplicaAlarm[] {
+    return [...this.#alarms.values()];
   }
 
   /** The times when a voter's disk blocked writes. Every node logs them, and no recording shows them. */
@@ -83,9 +94,10 @@ export class LogNotes {
   }
 
   /** Reads the lines of one file, in order. */
-  async read(lines: AsyncIterable<readonly string[]>): Promise<void> {
+  async read(lines: AsyncIterable<readonly string[]>, file?: string): Promise<void> {
     let [node, last]: [NodeId | null, number | null] = [null, null];
     let dying: string | null = null;
+    let hasEvent = false;
     for await (const some of lines) {
       for (const text of some) {
         if (text.trim() === "") continue;
@@ -101,16 +113,25 @@ export class LogNotes {
           node = line.ready;
           continue;
         }
-        if (dying !== null) this.#died(dying, node, { from: last ?? line.at, to: line.at });
+        const isDated = !Number.isNaN(line.at);
+        if (dying !== null) {
+          this.#died(dying, node, { from: last ?? line.at, to: isDated ? line.at : last ?? NaN }, file);
+        }
         dying = null;
         node = line.node ?? node;
-        last = line.at;
-        this.extent = { from: Math.min(last, this.extent?.from ?? last), to: Math.max(last, this.extent?.to ?? last) };
-        this.#trackDisks(line);
-        if (line.level === "warn" || line.level === "error") this.#take({ ...line, node });
+        hasEvent = true;
+        if (isDated) {
+          last = line.at;
+          this.extent = {
+            from: Math.min(last, this.extent?.from ?? last),
+            to: Math.max(last, this.extent?.to ?? last),
+          };
+          this.#trackDisks(line);
+        } else this.undated++;
+        if (line.level === "warn" || line.level === "error") this.#take({ ...line, node }, file);
       }
     }
-    if (dying !== null && last !== null) this.#died(dying, node, { from: last, to: last });
+    if (dying !== null && hasEvent) this.#died(dying, node, { from: last ?? NaN, to: last ?? NaN }, file);
   }
 
   #trackDisks({ at, fields, message }: LogEvent): void {
@@ -122,8 +143,11 @@ export class LogNotes {
     else if (code === "DiskFreed") this.#diskEvents.push({ node: null, at, what });
   }
 
-  #take(event: LogEvent): void {
+  #take(event: LogEvent, file: string | undefined): void {
     const { at, fields, level, message, node } = event;
+    const alarm = replicaAlarmIn(message);
+    this.#takeAlarm(alarm ?? replicaAlarmIn(fields.why), at);
+    if (alarm !== null) return;
     const finding = typeof fields.finding === "string" ? fields.finding : null;
     const since = typeof fields.since === "string" ? Date.parse(fields.since) : NaN;
     const from = Number.isNaN(since) ? at : since;
@@ -134,18 +158,32 @@ export class LogNotes {
       level,
       text: displayText(details === "" ? message : `${message.replace(/\.$/, "")}${details}`),
       at,
+      file: Number.isNaN(at) ? file : undefined,
       finding,
       range,
       count: 1,
     }, message);
   }
 
-  #died(text: string, node: NodeId | null, range: TimeRange): void {
-    this.#note({ node, level: "error", text: displayText(text), at: range.from, finding: null, range, count: 1 }, text);
+  #takeAlarm(alarm: ReplicaAlarm | null, at: number): void {
+    const cause = alarm?.finding.cause;
+    if (alarm === null || cause?.type !== "Alert" || this.#alarms.size >= MAX_DISTINCT_MESSAGES) return;
+    const key = `${cause.node} ${cause.code}`;
+    if (this.#isWanted({ from: at, to: at }) && !this.#alarms.has(key)) this.#alarms.set(key, alarm);
+  }
+
+  #died(text: string, node: NodeId | null, range: TimeRange, file: string | undefined): void {
+    const place = { at: range.from, range, file: Number.isNaN(range.from) ? file : undefined };
+    this.#note({ node, level: "error", text: displayText(text), ...place, finding: null, count: 1 }, text);
+  }
+
+  /** A line without a time may belong to any range. */
+  #isWanted(range: TimeRange): boolean {
+    return Number.isNaN(range.from + range.to) || overlap(range, this.#whole);
   }
 
   #note(note: LogNote, kind: string): void {
-    if (!overlap(note.range, this.#whole)) return;
+    if (!this.#isWanted(note.range)) return;
     const then = this.#subjects.flatMap((subject, i) =>
       overlap(note.range, { from: subject.from - MARGIN_MS, to: subject.to + MARGIN_MS }) ? [{ i, ...subject }] : []
     );
@@ -159,10 +197,11 @@ export class LogNotes {
 }
 
 /** Formats a note: `00:46:16.163 log of node 1: <message> (ms 227), 3 times.` */
-export function formatNote({ at, count, node, text }: LogNote, extent: TimeRange): string {
-  const whose = node === null ? "a log" : `log of node ${node}`;
+export function formatNote({ at, count, file, node, text }: LogNote, extent: TimeRange | null): string {
+  const when = extent === null || Number.isNaN(at) ? "" : `${formatTime(at, extent)} `;
+  const whose = node === null ? file ?? "a log" : `log of node ${node}`;
   const times = count === 1 ? "" : `, ${count} times`;
-  return `${formatTime(at, extent)} ${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
+  return `${when}${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
 }
 
 /** Matches the output of a crashing process. A node's own stop error is excluded, because the node also logs it. */
@@ -170,7 +209,9 @@ const CRASH_MESSAGE =
   /\b(?:uncaught|fatal|panic|out of memory|heap limit|segmentation fault|killed|core dumped|oom)\b|^error: (?!The node has stopped)/i;
 
 function countNote(notes: Map<string, LogNote>, note: LogNote, kind: string): void {
-  const key = `${note.node} ${note.level} ${note.finding === null ? kind : `${note.finding} ${note.range.from}`}`;
+  // Without times, only their fields tell the stops of several starts apart.
+  const what = note.finding !== null ? `${note.finding} ${note.range.from}` : Number.isNaN(note.at) ? note.text : kind;
+  const key = `${note.node ?? note.file} ${note.level} ${what}`;
   const known = notes.get(key);
   if (known !== undefined) known.count++;
   else if (notes.size < MAX_DISTINCT_MESSAGES) notes.set(key, { ...note });
@@ -201,7 +242,7 @@ function legacyDiskFields(text: string): LogEvent["fields"] {
 }
 
 export interface LogEvent {
-  /** Unix time in milliseconds. */
+  /** Unix time in milliseconds, or NaN. The default logger writes no time. */
   readonly at: number;
   /** The node that logged the event, if the line names it. */
   readonly node: NodeId | null;
@@ -215,6 +256,9 @@ export interface LogEvent {
 export type LogLine = LogEvent | { readonly ready: NodeId } | null;
 
 const TEXT_LINE_PATTERN = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z) (debug|info|warn|error) +(.*)$/;
+/** The level is padded to five characters. A collector's prefix ends in `:` or `|`, or in the flag of a Kubernetes line. */
+const UNDATED_LINE_PATTERN = /^(|.*?(?:[:|\]]| [FP]|\d\d:\d\d:\d\d\S*) +)(debug|info |warn |error) (\S.*)$/;
+const PREFIX_TIME_PATTERN = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)/;
 const FIELD_PATTERN = / ([\w.]+)=("(?:[^"\\]|\\.)*"|[^\s"=]+)/g;
 // deno-lint-ignore no-control-regex
 const ANSI_COLORS = /\x1b\[\d*m/g;
@@ -225,8 +269,9 @@ export function parseLogLine(text: string): LogLine {
   if (begin >= 0) return fromJson(line.slice(begin, line.lastIndexOf("}") + 1));
   const ready = /\bNode (\d+) runs\. Peers: /.exec(line)?.[1];
   if (ready !== undefined) return { ready: Number(ready) };
-  const [, time, level, rest] = TEXT_LINE_PATTERN.exec(line) ?? [];
-  if (time === undefined) return null;
+  const [, prefix, paddedLevel, rest] = TEXT_LINE_PATTERN.exec(line) ?? UNDATED_LINE_PATTERN.exec(line) ?? [];
+  if (prefix === undefined) return null;
+  const [time, level] = [PREFIX_TIME_PATTERN.exec(prefix)?.[0], paddedLevel.trim()];
   const end = rest.search(/ [\w.]+=(?:"|\S)/);
   const fields: Record<string, unknown> = {};
   for (const [, name, value] of end < 0 ? [] : rest.slice(end).matchAll(FIELD_PATTERN)) {
@@ -248,7 +293,7 @@ function fromJson(text: string): LogLine {
 
 function toLogEvent({ level, message, node, time, ...fields }: Readonly<Record<string, unknown>>): LogEvent | null {
   const at = typeof time === "string" ? Date.parse(time) : NaN;
-  if (Number.isNaN(at) || typeof level !== "string" || typeof message !== "string") return null;
+  if ((time !== undefined && Number.isNaN(at)) || typeof level !== "string" || typeof message !== "string") return null;
   return { at, node: typeof node === "number" ? node : null, level, message, fields };
 }
 

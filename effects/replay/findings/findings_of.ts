@@ -10,6 +10,7 @@ import { countUpTo } from "../common/binary_search.ts";
 import { lastSignOfLife, SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
 import {
@@ -29,6 +30,7 @@ import { indexCluster, type RecordedCluster } from "./recorded_cluster.ts";
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
   if (timeline.length === 0) return [];
+  if (timeline.duplicateId !== undefined) return [findingOfDuplicateId(timeline.duplicateId)];
   const cluster = indexCluster(timeline);
   const voters = votersOf(timeline);
   const isTimed = hasTicks(timeline) && cluster.span.to > cluster.span.from;
@@ -48,7 +50,7 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   const collected = [processFacts, ...collectors].flatMap((collect) => [...collect(cluster)]);
   const facts = withMembership(withBusyProcesses(withoutLostLines(collected, cluster), cluster), cluster);
   const votersAt = votersByTime(timeline);
-  return diagnose({
+  const findings = diagnose({
     ...cluster,
     elections: isTimed ? cluster.elections : [],
     facts,
@@ -56,6 +58,7 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
     votersAt,
     end: cluster.span.to,
   });
+  return isTimed ? withDeploymentFindings(findings, cluster) : findings;
 }
 
 /** A leader whose lines are missing from a message log seems to do nothing, although it kept running. */

@@ -1,6 +1,7 @@
 // Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
+import { markShell } from "../../json/shell_marks.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { entryOf } from "../common/entry_of.ts";
@@ -176,6 +177,12 @@ export async function translateLogs(
       story.joining.isJoined && !impliesPeers(parts[0].node) &&
       listed.every(([, other]) => other === parts || fileOf(other) !== fileOf(parts));
     const stepsOldStates = findings.hints.some((hint) => isHostHint(hint) && hint.finding.mistake.kind === "old-state");
+    // Only a header names the shell, and a restart may have a state line of its own.
+    const shell = story.groups.map(({ result }) => result.shell).find((one) => one !== undefined);
+    const marked = (part: RunPart): RunPart =>
+      shell === undefined
+        ? part
+        : { ...part, node: { ...part.node, options: markShell({ ...part.node.options }, shell) } };
     return ordered.map(([id, parts]): LoggedNode => ({
       name: nodes.size === 1 ? file : isAloneInFile(parts) ? fileOf(parts) : `${fileOf(parts)}/node-${id}`,
       sequenced,
@@ -183,7 +190,8 @@ export async function translateLogs(
       report,
       story,
       findings,
-      records: () => batches(recordsWithPositions(placeOf, numbered(parts, stepsOldStates), times), checkMemory),
+      records: () =>
+        batches(recordsWithPositions(placeOf, numbered(parts.map(marked), stepsOldStates), times), checkMemory),
     }));
   });
 }

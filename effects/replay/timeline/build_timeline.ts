@@ -4,6 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { step as coreStep } from "../../../core/step.ts";
+import { markShell } from "../../json/shell_marks.ts";
 import { Replayer } from "../recording/replayer.ts";
 import { entriesWithHashes, withHashes } from "../recording/payload.ts";
 import type { Difference } from "../recording/replayed.ts";
@@ -91,12 +92,14 @@ async function readTracks(sources: readonly NodeRecording[], options: TimelineOp
   // Record order reflects real order only within a single file.
   const files = new Set(tracks.map(({ runs }) => runs[0].place.file));
   const inOrder = files.size === 1 && sources.every(({ sequenced }) => sequenced);
+  const duplicateId = sources.flatMap(({ story }) => story?.groups ?? []).map(({ result }) => result.duplicateId)
+    .find((one) => one !== undefined);
   return {
     tracks,
     clusters: isLog ? [{ tracks, replacements: [] }] : sortIntoClusters(tracks, keys.size),
     assemble: (cluster) => {
       const ordered = (inOrder ? orderByPlaces : orderSteps)(cluster.tracks, keys.size);
-      return assembleTimeline(cluster, ordered, { inOrder, timed, step });
+      return assembleTimeline(cluster, ordered, { duplicateId, inOrder, timed, step });
     },
   };
 }
@@ -134,6 +137,7 @@ class TrackBuilder {
           if (this.#replacesState) return this.#setState(node);
           this.#track ??= new Track(node.id, keys, keepEvery);
           this.#known = true;
+          if (isOfStartNode(this.#segment, node)) markShell(node.options, "startNode");
           const payloads = this.#segment?.payloads ?? "full";
           const isExact = (this.#segment?.version.minor ?? 0) >= 2;
           const [began, clusterName] = [this.#began, O.toUndefined(this.#segment?.cluster ?? O.none)];
@@ -205,6 +209,11 @@ class TrackBuilder {
     this.#began = Number.isNaN(date) || segment.before > 0 ? null : date;
     this.#segmentDate = segment.before > 0 ? date : NaN;
   }
+}
+
+/** A handwritten host may use the same recorder, but does not get these options unless it copies them. */
+function isOfStartNode(segment: SegmentRecord | null, { options }: Node): boolean {
+  return Boolean(segment?.program) && options.disableProposalForwarding && options.maxUncommittedSize < Infinity;
 }
 
 /** The record as if its recording had kept only the hashes of payloads. */

@@ -1,5 +1,6 @@
 // Tracks when each node was running, to distinguish network loss from a stopped receiver.
 import type { NodeId } from "../../../core/entry.ts";
+import { shellOf } from "../../json/shell_marks.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import type { StepOrder } from "./order.ts";
@@ -17,6 +18,9 @@ interface RunSpan {
 }
 
 type UptimeTrack = Pick<Track, "node" | "places" | "runs" | "tags">;
+
+/** The number of a node's last steps that show whether its links reorder messages. */
+const RECENT_STEPS = 256;
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
@@ -56,22 +60,29 @@ export class NodeUptime {
 
   /**
    * A message has one whole tick to arrive, or twice the delay of the link's last message if that is longer. It counts as
-   * lost once a later message has overtaken it.
+   * lost once a later message has overtaken it, unless a shell's link has reordered its last messages.
    */
-  #findInFlight(tracks: readonly UptimeTrack[], { at, cause, numbers, track }: StepOrder, t: number): void {
+  #findInFlight(tracks: readonly UptimeTrack[], { at, cause, late, numbers, track }: StepOrder, t: number): void {
     const own = numbers[t];
     const end = at[own[own.length - 1] - 1];
     if (!(end > at[0])) return;
+    const isShell = tracks[t].runs.some(({ state }) => shellOf(state) !== undefined);
     const tickBefore = (limit: number): number =>
       own.findLastIndex((_, i) => i < limit && tracks[t].tags.at(i) === TICK);
     const lastWholeTick = own[tickBefore(tickBefore(own.length))] ?? Infinity;
     tracks.forEach(({ node }, sender) => {
       if (sender === t) return;
-      const received = own.findLast((step) => cause[step - 1] > 0 && track[cause[step - 1] - 1] === sender);
+      const isOnLink = (step: number): boolean => cause[step - 1] > 0 && track[cause[step - 1] - 1] === sender;
+      const received = own.findLast(isOnLink);
       const sent = received === undefined ? 0 : cause[received - 1];
       const delayMs = received === undefined ? 0 : at[received - 1] - at[sent - 1];
       const overdue = Math.min(lastWholeTick, countUpTo(at.length, (i) => at[i], end - 2 * delayMs));
-      this.#inFlightFrom.set(`${node} ${tracks[t].node}`, Math.max(sent, overdue + 1));
+      const overtaken = (isShell ? own.slice(-RECENT_STEPS) : []).filter((step) => late.has(step) && isOnLink(step));
+      const slowestMs = Math.max(delayMs, ...overtaken.map((step) => at[step - 1] - at[cause[step - 1] - 1]));
+      const first = overtaken.length === 0
+        ? Math.max(sent, overdue + 1)
+        : Math.min(overdue, countUpTo(at.length, (i) => at[i], end - 2 * slowestMs)) + 1;
+      this.#inFlightFrom.set(`${node} ${tracks[t].node}`, first);
     });
   }
 

@@ -4,6 +4,7 @@ import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
+import { shellOf } from "../../json/shell_marks.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
 import { countUpTo, lastUpTo } from "../common/binary_search.ts";
@@ -35,6 +36,7 @@ export interface TimelineParts {
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
   readonly replacements: readonly Replacement[];
+  readonly duplicateId?: Timeline["duplicateId"];
   /** Whether times are recorded. */
   readonly timed: boolean;
   readonly step: (node: Node, message: Message) => Step;
@@ -51,14 +53,18 @@ interface LocatedStep {
 export function assembleTimeline(
   { replacements, tracks }: ClusterTracks,
   ordered: StepOrder,
-  { inOrder, step, timed }: Pick<TimelineParts, "step" | "timed"> & { readonly inOrder: boolean },
+  { duplicateId, inOrder, step, timed }: Pick<TimelineParts, "duplicateId" | "step" | "timed"> & {
+    readonly inOrder: boolean;
+  },
 ): Timeline {
   const uptime = new NodeUptime(tracks, ordered, { inOrder, timed });
+  markWithheld(ordered, tracks, uptime);
   const columns = columnsOf({ tracks, ordered, timed, uptime }, nodesOf(tracks));
   const evidence = evidenceOf(tracks, ordered);
   const toTimeline = dateOffset(tracks, ordered);
   return new PackedTimeline({
     replacements: replacements.map(({ from, node, to }) => ({ node, from: from + toTimeline, to: to + toTimeline })),
+    duplicateId,
     tracks: tracks.map((track) => track.packed()),
     ordered,
     uptime,
@@ -91,6 +97,7 @@ class PackedTimeline implements Timeline {
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
   readonly replacements: readonly Replacement[];
+  readonly duplicateId: Timeline["duplicateId"];
   readonly #open: BlockReplayer[][];
   readonly #parts: TimelineParts;
 
@@ -103,6 +110,7 @@ class PackedTimeline implements Timeline {
     this.columns = columns;
     this.evidence = evidence;
     this.replacements = parts.replacements;
+    this.duplicateId = parts.duplicateId;
     this.#open = tracks.map(() => []);
   }
 
@@ -336,6 +344,26 @@ function evidenceOf(
     waits.set(waiting.finish(), bases[t]);
   });
   return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
+}
+
+/** A repetition that would count as lost may never have left its host. */
+function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
+  for (const [t, { node, receivers, repeats, runs, sends }] of tracks.entries()) {
+    if (runs.every(({ state }) => shellOf(state) === undefined)) continue;
+    /** By their keys, the other messages that count as lost. */
+    const lost = new Map<number, number>();
+    for (let i = 0, message = fates.bases[t]; i < repeats.length; i++, message++) {
+      const isReceived = fates.received[message] !== 0;
+      if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), fates.sent[message]) !== "lost") continue;
+      if (repeats.at(i) === 0) {
+        if (!isReceived) lost.set(sends.at(i), message);
+        continue;
+      }
+      // Equal messages are matched by time, so the arrival of a repetition may really be that of its original.
+      const doubted = isReceived ? lost.get(sends.at(i)) : message;
+      if (doubted !== undefined) fates.superseded[doubted] = 1;
+    }
+  }
 }
 
 /** Marks the steps that sent a message known not to have been received. */

@@ -13,7 +13,7 @@ const TICK = MESSAGE_TYPES.code("Tick");
 const MAX_MS_AROUND_TICK = 5;
 
 /**
- * Only `startHost` omits appends, and it writes raftfold's message logs. Their segments name no program, also after `export`
+ * Only `startHost` of 0.14.0 has omitted appends, and it writes raftfold's message logs. Their segments name no program, also after `export`
  * or `fork`. The recorder of `startNode` names its version.
  */
 export function mayOmitAppends({ report }: NodeRecording, segment: SegmentRecord | null): boolean {

@@ -6,6 +6,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Problem } from "../../runtime/problem.ts";
+import type { DuplicateId } from "../checks/deployment/duplicate_ids.ts";
 import type { Place, PlacedRecord } from "../recording/record.ts";
 
 /** The steps of all nodes in a total order, numbered from 1. */
@@ -22,6 +23,8 @@ export interface Timeline {
   readonly evidence?: TimelineEvidence;
   /** @ignore */
   readonly replacements?: readonly Replacement[];
+  /** @ignore */
+  readonly duplicateId?: DuplicateId | undefined;
   /** Returns a step. Throws a `RangeError` unless `number` is between 1 and {@linkcode Timeline.length}. */
   step(number: number): TimelineStep;
   /**
@@ -98,7 +101,10 @@ export interface Delivery {
   readonly received: number | null;
   /** The steps that received a duplicate. */
   readonly duplicates: readonly number[];
-  /** Set for an empty append that its host may have omitted, because another append to that peer followed at once. */
+  /**
+   * Set if the host may have kept the message from the network: an empty append that another one followed at once, or a
+   * probe or snapshot that repeats an earlier one.
+   */
   readonly isSuperseded?: boolean | undefined;
   /** Set if the message arrived, but the receiver's host kept it from the reducer. */
   readonly ignored?: {

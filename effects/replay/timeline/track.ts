@@ -13,6 +13,8 @@ import { forEachSent } from "../common/message_origin.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import type { MessageKeys } from "../recording/message_keys.ts";
+import { shellOf } from "../../json/shell_marks.ts";
+import { Repetitions } from "./withheld.ts";
 
 /** The message key of a step whose input came from the host. */
 export const NO_KEY: number = -1;
@@ -74,7 +76,7 @@ const STEP_COLUMNS = [
   ...["receives", "senders", "unapplied", "unappliedKib", "tags"] as const,
   ...["roles", "marks", "terms", "commits", "times"] as const,
 ];
-const SEND_COLUMNS = ["sends", "receivers", "waits", "appendKinds"] as const;
+const SEND_COLUMNS = ["sends", "receivers", "waits", "appendKinds", "repeats"] as const;
 
 export const APPEND_KINDS = { none: 0, empty: 1, withEntries: 2 } as const;
 
@@ -111,6 +113,9 @@ export class Track {
   readonly waits: GrowableBytes = growableBytes();
   /** For each sent message, one of {@linkcode APPEND_KINDS}. */
   readonly appendKinds: GrowableBytes = growableBytes();
+  /** 1 for each sent message that its host may have withheld (`withheld.ts`). */
+  readonly repeats: GrowableBytes = growableBytes();
+  readonly #repetitions = new Repetitions();
   /** The track position of each record's first step. */
   readonly recordFirsts: number[] = [];
   /** The file position of each record. */
@@ -168,7 +173,9 @@ export class Track {
     const arrived = message.type === "MessageIgnored" ? message.message : message;
     this.receives.push(isSent(arrived) ? this.#keys.of(arrived, this.node) : NO_KEY);
     this.sendsBefore.push(this.sends.length);
+    const shell = shellOf(run.state);
     forEachSent(outbox, (sent, waits) => {
+      this.repeats.push(Number(this.#repetitions.mayWithhold(shell, after, sent)));
       this.sends.push(this.#keys.of(sent, this.node));
       this.receivers.push("to" in sent ? sent.to : 0);
       this.waits.push(waits ? 1 : 0);

@@ -17,7 +17,11 @@ const hasFilePerNode = (seed: number): boolean => seed % 3 === 2;
 type Script = (hosts: RecordedHosts) => Promise<void>;
 
 /** Runs `script` between some ordinary work. In some runs a node has restarted before. */
-async function record(seed: number, script: Script, options: Partial<HostsOptions> = {}): Promise<RecordedHosts> {
+export async function record(
+  seed: number,
+  script: Script,
+  options: Partial<HostsOptions> = {},
+): Promise<RecordedHosts> {
   const hosts = new RecordedHosts({ seed, hasRecorderPerProcess: seed % 3 > 0, hasTimes: seed % 2 > 0, ...options });
   await hosts.clock.waitFor((async () => {
     await hosts.start();
@@ -35,11 +39,11 @@ async function record(seed: number, script: Script, options: Partial<HostsOption
   return hosts;
 }
 
-function followerOf({ leader }: RecordedHosts): number {
+export function followerOf({ leader }: RecordedHosts): number {
   return leader!.node.id % 3 + 1;
 }
 
-function claimsOf(seed: number, { lines }: RecordedHosts): Promise<Claims> {
+export function claimsOf(seed: number, { lines }: RecordedHosts): Promise<Claims> {
   return claimsAbout(lines, hasFilePerNode(seed));
 }
 

@@ -1,7 +1,9 @@
-/** No report says what its evidence does not show. Each run of `startHost` has one known cause. */
+/** No report says what its evidence does not show. Each run of a shell has one known cause. */
 import { assert } from "@std/assert";
 import { times } from "../../support/times.ts";
 import * as causes from "./causes.ts";
+import * as hosts from "./host_deployments.ts";
+import * as nodes from "./node_deployments.ts";
 import { plantInseparableTests, plantTestsWithOwnRecorders } from "./parallel_tests.ts";
 
 /** A report may say that it cannot tell, but at least half of the seeds must have the `usual` outcome. */
@@ -23,3 +25,19 @@ sweep("a lost line is named, and nothing else is blamed", causes.plantLostLine, 
 sweep("crashes and times without a leader equal the run's", causes.plantCrashesOfAllNodes, 6, "named");
 sweep("parallel tests with their own recorders are checked alone", plantTestsWithOwnRecorders, 6, "passed");
 sweep("parallel tests that cannot be separated are not accused", plantInseparableTests, 6, "incomplete");
+
+sweep("startHost: a network that drops large messages is named", hosts.plantSizeLimit, 3, "named");
+sweep("startHost: a network that alters parts is named", hosts.plantAlteredParts, 4, "named");
+sweep("startHost: two processes with one id are named", hosts.plantDuplicateId, 5, "named");
+sweep("startHost: a storage that changes an entry is named", hosts.plantChangedEntry, 3, "named");
+sweep("startHost: a failed write is named", hosts.plantFailedWrite, 3, "named");
+sweep("startHost: an apply that throws is named", hosts.plantThrowingApply, 3, "named");
+sweep("startHost: an apply that blocks is named", hosts.plantBlockingApply, 3, "named");
+sweep("startHost: a lossless network loses no message", hosts.plantNoLoss, 3, "passed");
+
+sweep("startNode: a transport that drops large messages is named", nodes.plantSizeLimit, 1, "named");
+sweep("startNode: two processes with one id are named", nodes.plantDuplicateId, 1, "named");
+sweep("startNode: a failed write is named", nodes.plantFailedWrite, 2, "named");
+sweep("startNode: an apply that throws is named", nodes.plantThrowingApply, 2, "named");
+sweep("startNode: an apply that blocks is named", nodes.plantBlockingApply, 2, "named");
+sweep("startNode: a lossless network loses no message", nodes.plantNoLoss, 2, "passed");

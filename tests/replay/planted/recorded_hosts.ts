@@ -4,7 +4,7 @@ import { entryOf } from "../../../effects/replay/common/entry_of.ts";
 import { type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
-import { TEXT_MACHINE, type TextHost } from "../../host/host_cluster.ts";
+import { TEXT_MACHINE, type TextHost, type TextOptions } from "../../host/host_cluster.ts";
 
 /** The fields of an encoded message that the tests read or alter. */
 export interface Packet {
@@ -14,6 +14,7 @@ export interface Packet {
   readonly commit?: number;
   readonly index?: number;
   readonly entries?: readonly { readonly data?: string }[];
+  readonly text?: string;
 }
 
 export interface Line {
@@ -27,6 +28,10 @@ export interface HostsOptions {
   /** Whether each start of a node gets a recorder. Otherwise the cluster has one. */
   readonly hasRecorderPerProcess?: boolean;
   readonly hasTimes?: boolean;
+  /** Options of `startHost` that replace the usual ones. */
+  readonly overrides?: (id: number, hosts: RecordedHosts) => TextOptions;
+  /** The delay of a message. Default: 5 ms. */
+  readonly delayMs?: (hosts: RecordedHosts) => number;
   /** Clusters that run together share a clock, and may share their output or their recorders. */
   readonly clock?: SimulatedClock;
   readonly lines?: Line[];
@@ -46,6 +51,8 @@ export class RecordedHosts {
   readonly electionTimes: number[] = [];
   /** Returns what arrives in place of a message, or null if it is lost. */
   network: (packet: Packet) => Packet | null = (packet) => packet;
+  /** How long the process, which runs all nodes, has been blocked. */
+  blockedMs = 0;
   readonly #options: HostsOptions;
   readonly #random: Random;
   readonly #recorders: Map<number, RecordedLog>;
@@ -61,7 +68,7 @@ export class RecordedHosts {
     this.lines = options.lines ?? [];
   }
 
-  readonly now = (): number => FIRST_DATE + this.clock.now();
+  readonly now = (): number => FIRST_DATE + this.clock.now() + this.blockedMs;
 
   /** A random integer below `limit`. */
   draw(limit: number): number {
@@ -78,7 +85,7 @@ export class RecordedHosts {
       const storage = entryOf(this.storages, id, memoryHostStorage);
       const send = (to: number, json: unknown): void => {
         const packet = this.network(JSON.parse(JSON.stringify(json)));
-        if (packet !== null) clock.after(5, () => this.hosts.get(to)?.receive(packet));
+        if (packet !== null) clock.after(this.#options.delayMs?.(this) ?? 5, () => this.hosts.get(to)?.receive(packet));
       };
       const step = this.#recordingStep(id);
       const options = {
@@ -91,6 +98,7 @@ export class RecordedHosts {
         random: this.#random,
         machine: TEXT_MACHINE,
         onWarning() {},
+        ...this.#options.overrides?.(id, this),
       };
       const host = await startHost(options);
       // A planted cause may stop a node, which its log then shows.

@@ -78,7 +78,7 @@ releaseTest("an undelivered message is classified as lost, receiver down or unkn
   const counts = { received: 0, late: 0, lost: 0, down: 0, unknown: 0 } satisfies Record<Fate, number>;
   const { timeline } = await simulated({ nodes: 5, seconds: 30, seed: 1, faults: PROFILES.chaos });
   for (const number of numbers(timeline)) {
-    for (const { fate, to } of timeline.step(number).deliveries) {
+    for (const { fate, isSuperseded, to } of timeline.step(number).deliveries) {
       counts[fate]++;
       if (fate === "received" || fate === "late") continue;
       const runs = timeline.runs.filter(({ first, node }) => node === to && first > 0);
@@ -86,7 +86,7 @@ releaseTest("an undelivered message is classified as lost, receiver down or unkn
       const isOver = runs.every(({ last }) => last <= number) && runs.at(-1)?.end !== "closed";
       const { at } = timeline.columns;
       const mayBeInFlight = isUp && at[runs[runs.length - 1].last - 1] - at[number - 1] < 500;
-      if (mayBeInFlight && fate === "unknown") continue;
+      if ((mayBeInFlight || (isUp && isSuperseded)) && fate === "unknown") continue;
       assertEquals(fate, isUp ? "lost" : isOver ? "unknown" : "down", `step ${number} to ${to}`);
     }
   }

@@ -130,7 +130,7 @@ export const BUGS = {
   "uncommitted-entry-applied": "A node applies an entry before it is committed.",
   "applied-entry-replaced": "The node has overwritten an entry that it had applied.",
   "machine-differs":
-    "The nodes apply the same entries, but their state machines differ. apply must use only the state and the command, and a snapshot must restore the whole state. Test a machine of startHost with checkMachine from /log.",
+    "The nodes apply the same entries, but their state machines differ. apply must use only the state and the command, and a snapshot must restore the whole state. Test the machine with checkMachine from /log. Under startNode, pass it the result of readHistory.",
   "command-text-differs": "The printed text of a command depends on the node that applies it.",
 
   // The log and its surroundings.

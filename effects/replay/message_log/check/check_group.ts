@@ -30,13 +30,17 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
   check.notes.push(...applied.notes);
   // The evidence is as large as the log's entries, and nothing needs it any more.
   const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  const { hasLostSteps, hasObjection, nodesWithLostSteps, omissions, stray } = check;
+  const { deploymentHints, duplicateId, hasLostSteps, hasObjection, nodesWithLostSteps, omissions, shell, stray } =
+    check;
   return {
     gap,
     violations,
     deviations,
     hints,
     hostHints,
+    shell,
+    deploymentHints,
+    duplicateId,
     voters,
     leaders,
     skippedRules,

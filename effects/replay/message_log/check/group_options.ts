@@ -1,6 +1,8 @@
 // What the check of one Raft group takes and returns.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
+import type { Shell } from "../../../json/shell_marks.ts";
+import type { DuplicateId } from "../../checks/deployment/duplicate_ids.ts";
 import type { Gap, SkippedRules } from "../../checks/safety/gaps.ts";
 import type { Reducer } from "../../recording/run.ts";
 import type { Deviation } from "../../checks/safety/figure_2.ts";
@@ -95,6 +97,11 @@ export interface GroupResult {
   readonly hints: readonly Hint[];
   /** The rules of the contract that the host of a recorded log has broken. */
   readonly hostHints: readonly Hint[];
+  /** The shell that a recorded log names as its host. */
+  readonly shell?: Shell | undefined;
+  /** What a recorded log shows about the network, the storage, the state machine or the ids. These break no rule of a host. */
+  readonly deploymentHints: readonly Hint[];
+  readonly duplicateId?: DuplicateId | undefined;
   /** The voters at the end. Null if they may have changed without a statement. */
   readonly voters: readonly NodeId[] | null;
   readonly leaders: readonly GroupLeader[];

@@ -20,6 +20,7 @@ import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
 import type { LoggedState } from "../fold/log_fold.ts";
 import { LostSteps } from "../fold/host_contract/lost_steps.ts";
+import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 import { describeStray } from "./describe_stray.ts";
 import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
 
@@ -31,6 +32,7 @@ export class NativeCheck extends RuleCheck {
   readonly #recordingEnds: SurveyedEvents["recordingEnds"];
   readonly #reducerCheck: ReducerCheck;
   readonly #hostCheck: HostCheck | null;
+  readonly #deployment: DeploymentCheck | null;
   readonly #lostSteps: LostSteps | null;
   readonly #unsent: UnsentMessages;
   /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
@@ -54,6 +56,7 @@ export class NativeCheck extends RuleCheck {
     this.#unsent = new UnsentMessages(events, options);
     this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
     this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined, this.#lostSteps) : null;
+    this.#deployment = native.isRecorded ? new DeploymentCheck() : null;
     this.#reducerCheck = new ReducerCheck({
       ...native,
       isComplete: () => this.evidence.assumptions.complete,
@@ -80,7 +83,10 @@ export class NativeCheck extends RuleCheck {
       this.#reducerCheck.started(happened.state, line);
     }
     if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
-    if (happened.kind === "state") this.#hostCheck?.started(happened.state, line, happened.isRepeated);
+    if (happened.kind === "state") {
+      this.#hostCheck?.started(happened.state, line, happened.isRepeated);
+      this.#deployment?.started(happened.state, happened.isRepeated);
+    }
     this.#apply(event);
   }
 
@@ -101,15 +107,31 @@ export class NativeCheck extends RuleCheck {
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
     if (!this.#reducerCheck.hasWrongStart) this.hostHints = this.#hostCheck?.finish() ?? [];
     this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
+    if (this.#deployment !== null) this.#finishDeployment(this.#deployment);
     for (const node of this.#lostSteps?.doubted ?? []) {
       this.omit(
-        `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
-          "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
+        node === this.duplicateId?.node
+          ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
+          : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
+            "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
       );
     }
     super.finish(applied);
     this.#reportUnexplained();
     if (this.#native.isRecorded) this.#traceStray();
+  }
+
+  #finishDeployment(deployment: DeploymentCheck): void {
+    this.shell = deployment.shell;
+    // The order of the lines may prove that one process has followed the other.
+    const found = deployment.duplicateId();
+    const isOrdered = this.options.isNumbered && !this.options.numbered?.unordered.has(found?.node ?? 0);
+    if (found !== null && !isOrdered) {
+      this.duplicateId = found;
+      this.deploymentHints = [hintOfDuplicateId(found)];
+    } else if (!this.hasLostSteps && !this.#reducerCheck.hasDifference && this.hostHints.length === 0) {
+      this.deploymentHints = deployment.shellHints();
+    }
   }
 
   #reportUnexplained(): void {
@@ -195,6 +217,7 @@ export class NativeCheck extends RuleCheck {
       // A message of unknown origin may contradict a node whose host has made no mistake.
       if (this.#unsent.hasUnexplained && isFromPeer(step.message) && hasObjection(step)) this.#hostCheck?.stop();
       this.#hostCheck?.stepped(step);
+      this.#deployment?.stepped(step);
       const { configuration, id, role, term } = step.after;
       if (role === "leader" && step.before.role !== "leader") {
         this.#elected.push({ term, node: id, line: step.line });

@@ -1,6 +1,9 @@
 // Chooses the hints to show for each test, or for each group of a log without tests, and orders them by likelihood.
 import * as O from "fp-ts/lib/Option.js";
+import type { Shell } from "../../../json/shell_marks.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
+import { adviseUserOf } from "../../checks/deployment/advice.ts";
+import { describeDiagnosis } from "../../checks/diagnosis.ts";
 import type { Deviation, DeviationKind } from "../../checks/safety/figure_2.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { type Hint, peerMessageOf } from "../events/log_event.ts";
@@ -23,6 +26,9 @@ const ALWAYS_SHOWN: readonly string[] = ["campaigns-despite-heartbeats", "lost-d
 
 /** The hints that are shown beside a host's mistake. They describe its consequences, and do not blame the reducer. */
 const SHOWN_TO_HOSTS: readonly string[] = ["split-votes", "no-quorum", "lost-data"];
+
+/** These take a message that has not arrived for one that the leader has not sent. */
+const NEVER_TRUE_OF_SHELLS: readonly string[] = ["lagging-follower", "no-entry-of-term", "proposal-not-sent"];
 
 /** No working solution has these deviations by design, so they count even if tests pass with them. */
 const TELLING: readonly DeviationKind[] = [
@@ -79,18 +85,29 @@ export function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedT
   });
   const explanations = [...suspects.values()].flatMap((rows) => {
     // What follows from a host's mistake would suggest a bug in the reducer.
-    const { hostHints } = rows[0].result;
+    const { deploymentHints, duplicateId, hostHints, shell } = rows[0].result;
+    const isExplained = hostHints.length > 0 || duplicateId !== undefined;
     const hints = explainFailure(rows, tolerated).filter(({ kind }) =>
-      hostHints.length === 0 || SHOWN_TO_HOSTS.includes(kind)
+      (!isExplained || SHOWN_TO_HOSTS.includes(kind)) && (shell === undefined || !NEVER_TRUE_OF_SHELLS.includes(kind))
     );
     const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
-    return [...hostHints, ...distinct].slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
+    const advised = [...hostHints, ...distinct].map((hint) => shell === undefined ? hint : forUserOf(shell, hint));
+    return [...deploymentHints, ...advised].slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
   });
   // A test can fail before its first step, in a helper that inspects a node.
   const stepped = new Set(groups.map(({ test }) => test));
   const withoutSteps = tests.filter((test) => hasFailed(test) && !stepped.has(test))
     .flatMap((test) => hintsFromPassingTests(tolerated).map((hint) => ({ ...hint, test })));
   return [...explanations, ...withoutSteps, ...probed, ...despitePassing];
+}
+
+function forUserOf(shell: Shell, hint: Hint): Hint {
+  if (hint.diagnosis === undefined) return hint;
+  const diagnosis = adviseUserOf(shell, hint.diagnosis);
+  const message = hint.kind === "no-heartbeats"
+    ? "leaders are replaced, because their heartbeats do not arrive"
+    : hint.message;
+  return { ...hint, message, diagnosis, cause: describeDiagnosis(diagnosis) };
 }
 
 /** The hints for the groups of one test, most likely first. `tolerated` has the deviations of the passing tests. */

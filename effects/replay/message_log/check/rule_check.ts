@@ -45,6 +45,9 @@ export abstract class RuleCheck implements GroupResult {
   readonly deviations: Deviation[] = [];
   readonly hints: Hint[] = [];
   hostHints: readonly Hint[] = [];
+  deploymentHints: readonly Hint[] = [];
+  shell: GroupResult["shell"];
+  duplicateId: GroupResult["duplicateId"];
   readonly leaders: GroupLeader[] = [];
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];

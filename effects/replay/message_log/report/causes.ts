@@ -5,6 +5,7 @@ import { groupBy } from "../../../runtime/group_by.ts";
 import { type BugId, type Suspect, suspect } from "../../checks/causes/bugs.ts";
 import { suspectsOf } from "../../checks/causes/diagnose_violation.ts";
 import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/causes/history.ts";
+import { adviseUserOf } from "../../checks/deployment/advice.ts";
 import { type Cause, diagnose } from "../../checks/diagnosis.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
@@ -37,7 +38,7 @@ const BUGS_OF_HOSTS: readonly BugId[] = [
 export function withCauses(findings: Findings, observed: readonly Transit[] = []): Findings {
   const diagnosed = new Map<ReportedViolation, ReportedViolation>();
   for (const [group, violations] of groupBy(findings.violations, ({ group }) => group)) {
-    const { driven, events, voters } = group;
+    const { driven, events, result: { shell }, voters } = group;
     const window = driven === undefined ? WINDOW : DRIVEN_WINDOW;
     const ofMachine = isFaultOfMachine(findings, group) ? [suspect("machine-differs", true)] : null;
     let history: History | null = null;
@@ -56,7 +57,8 @@ export function withCauses(findings: Findings, observed: readonly Transit[] = []
         isDriven: driven !== undefined,
         indexOffset: findings.log.indexOffset,
       });
-      diagnosed.set(found, { ...found, diagnosis: diagnose(ofMachine ?? inContext(suspects, found, findings), null) });
+      const diagnosis = diagnose(ofMachine ?? inContext(suspects, found, findings), null);
+      diagnosed.set(found, { ...found, diagnosis: shell === undefined ? diagnosis : adviseUserOf(shell, diagnosis) });
     }
   }
   return { ...findings, violations: findings.violations.map((found) => diagnosed.get(found) ?? found) };
@@ -69,7 +71,7 @@ function inContext(
   { hints, log }: Findings,
 ): readonly Cause<null>[] {
   const { group: { result, test }, line, rule } = found;
-  if (result.hostHints.length > 0) return [suspect("earlier-hint", true)];
+  if (result.hostHints.length > 0 || result.duplicateId !== undefined) return [suspect("earlier-hint", true)];
   const ofHosts = suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
   if (log.isNumbered && result.stray !== undefined) return causesWithStray(result.stray, line, ofHosts);
   if (log.native?.isRecorded && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {

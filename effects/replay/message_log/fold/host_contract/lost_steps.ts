@@ -29,6 +29,7 @@ const RESTART_MISTAKES: readonly Finding["mistake"]["kind"][] = [
   "vote-lost",
   "entries-lost",
   "entry-revived",
+  "entry-changed",
   "commit-lost",
   "restart-with-other-members",
 ];

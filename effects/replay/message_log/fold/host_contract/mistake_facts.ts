@@ -32,6 +32,7 @@ export interface MistakeFacts extends FailureFacts {
   "entries-lost": { readonly lastIndex: number; readonly stored: number };
   "acknowledged-entries-lost": { readonly lastIndex: number; readonly acknowledged: number };
   "entry-revived": { readonly entry: EntryId };
+  "entry-changed": { readonly entry: EntryId };
   "commit-lost": { readonly commit: number; readonly stored: number };
 
   "objection": Objection & {

@@ -138,6 +138,11 @@ const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kind>> } =
       `node ${node} restarts with index ${entry.index} of term ${entry.term}, which a later write had replaced`,
     causes: [proven("truncation")],
   },
+  "entry-changed": {
+    says: ({ entry, node }) =>
+      `node ${node} restarts with other data at index ${entry.index} of term ${entry.term} than it had stored`,
+    causes: [proven("entryData")],
+  },
   "commit-lost": {
     says: ({ commit, node, stored }) =>
       `node ${node} restarts with commit index ${commit}, but had stored commit index ${stored}`,

@@ -9,6 +9,7 @@ import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Persist } from "../../../../../core/outbox.ts";
 import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import { isSameEntry } from "../../../checks/invariants/entries.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { isSelfAddressed } from "../../../common/message_origin.ts";
 import { Hasher, hashHeader } from "../../../recording/hash.ts";
@@ -51,6 +52,8 @@ class Life {
   /** The first entry at the start whose term differs from that in the previous life, and the first whose term falls. */
   readonly changed: EntryId | null;
   readonly misplaced: EntryId | null;
+  /** The first entry at the start that has the term which it had in the previous life, but other data. */
+  readonly altered: EntryId | null;
   latest: Stored;
   writtenAt: WriteLines;
   /** The latest write that was reported to the node itself, and the later ones whose messages have reached peers. */
@@ -71,6 +74,12 @@ class Life {
       ({ index, term }) => previous?.knows(index) === true && !previous.matches(index, term),
     );
     this.misplaced = firstEntry(log, ({ index, term }) => term < log.termAt(index - 1));
+    this.altered = firstEntry(
+      log,
+      ({ index, term }) =>
+        previous !== undefined && index >= previous.first && previous.matches(index, term) &&
+        !isSameEntry(previous.at(index), log.at(index)),
+    );
     this.writtenAt = { commit: line, log: line, term: line, vote: line };
     this.latest = storedIn(this, node, line);
     this.ownProof = { stored: this.latest, line: 0, isAmbiguous: false };
@@ -265,7 +274,7 @@ function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): 
 }
 
 function lossBetween(previous: Life, life: Life, { line: proofLine, stored: durable }: Proof): Finding | null {
-  const { changed, isRepaired, isResumed, line, misplaced, start } = life;
+  const { altered, changed, isRepaired, isResumed, line, misplaced, start } = life;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
   const { commit, id: node, lastIndex, term, vote } = start;
   const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => ({
@@ -273,7 +282,10 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
     lastWrite: durable.line,
     quotes: [
       [writeLine, writeLine === previous.line ? "the previous start" : "the outbox of this line has the write"],
-      [writeLine === previous.line || writeLine > durable.line ? 0 : proofLine, "this message waited for the write"],
+      [
+        [0, previous.line].includes(writeLine) || writeLine > durable.line ? 0 : proofLine,
+        "this message waited for the write",
+      ],
       [line, "the restart"],
     ],
   });
@@ -304,6 +316,9 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
     const overwrites = previous.overwrites.filter(({ kept }) => kept < revived.index);
     const overwrite = overwrites.findLast((one) => one.line <= durable.line) ?? overwrites.at(0);
     return finding({ kind: "entry-revived", node, entry: revived }, overwrite?.line ?? previous.line);
+  }
+  if (altered !== null && altered.index <= kept) {
+    return finding({ kind: "entry-changed", node, entry: altered }, 0);
   }
   // The commit index at a start may come from the state machine, which need not be durable.
   if (proofLine > 0 && commit < durable.commit && durable.commit > previous.start.commit) {

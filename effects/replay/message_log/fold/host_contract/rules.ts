@@ -38,6 +38,7 @@ export const BREACHES = {
     2,
     "Store the entries and the snapshot of every Persist before you deliver its then, and pass them to start (rule 10).",
   ),
+  entryData: rule(2, "Store each entry unchanged, whatever bytes it has, and pass it to start (rule 10)."),
   wholeWrites: rule(2, "Store each Persist whole, atomically and in order."),
   truncation: rule(2, "The entries of a Persist replace all stored entries from their first index on."),
   discard: rule(2, "When a Persist carries a snapshot, discard the Apply effects that are still waiting."),

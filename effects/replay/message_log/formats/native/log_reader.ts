@@ -12,6 +12,7 @@ import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts
 import type { JsonCodec } from "../../../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../../events/statements.ts";
 import { SUPPORTED_FORMATS } from "../../events/format_traits.ts";
+import { isShell, markShell, type Shell } from "../../../../json/shell_marks.ts";
 import type { EventReader, Happened, Interruption, LineOrigin, LogEvent } from "../../events/log_event.ts";
 import {
   decodeLine,
@@ -104,6 +105,8 @@ export class LogReader implements EventReader {
   readonly skipsText: boolean;
   /** Whether the latest header has the fields that `recordLog` always writes. */
   #hasRecordedHeader = false;
+  /** The host that the latest header names. */
+  #shell: Shell | undefined;
   readonly #statedLogs: StatedLogs;
   readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
@@ -263,7 +266,11 @@ export class LogReader implements EventReader {
     const isRepeated = this.#lastText.endsWith(REPEATED_HEADER_END) && "version" in whole &&
       Array.isArray(whole.nodes) && whole.nodes.some(isObject);
     const { repeated: _, ...others } = whole;
-    const value = isRepeated ? others : whole;
+    const fields = isRepeated ? others : whole;
+    // Any other `host` is a remark too.
+    const { host, ...withoutHost } = fields;
+    this.#shell = "version" in fields && isShell(host) ? host : undefined;
+    const value = this.#shell === undefined ? fields : withoutHost;
     const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
@@ -392,7 +399,7 @@ export class LogReader implements EventReader {
   #register(node: Node): Node {
     this.#started.add(node.id);
     this.nodes.add(node.id);
-    return node;
+    return this.#shell === undefined ? node : { ...node, options: markShell({ ...node.options }, this.#shell) };
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {

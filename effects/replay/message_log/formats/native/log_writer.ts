@@ -5,6 +5,7 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import { withoutMarks } from "../../../../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../../../../core/options.ts";
 import { bootstrap } from "../../../../../core/start.ts";
+import { shellOf } from "../../../../json/shell_marks.ts";
 import { anyNumber } from "../../../../json/values.ts";
 import { versionFor } from "./log_line.ts";
 import { Message } from "./message.ts";
@@ -33,7 +34,7 @@ export class LogWriter {
     }
     if (isFresh) this.#founder = node;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
-    return [JSON.stringify({ version: versionOf(node), ...first, disk: "logged" })];
+    return [JSON.stringify({ version: versionOf(node), ...first, host: shellOf(node), disk: "logged" })];
   }
 
   /** Returns a header with the states of running nodes. The later lines then do not depend on any earlier one. */
@@ -43,6 +44,7 @@ export class LogWriter {
     return JSON.stringify({
       version: versionOf(nodes[0]),
       nodes: nodes.map(Node.encode),
+      host: shellOf(nodes[0]),
       repeated: true,
       disk: "logged",
     });
