@@ -21,7 +21,7 @@ import { expandPatterns } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 import { withHarmlessEmptyFiles, withNumberedLogs } from "./numbered_logs.ts";
-import { describePackedFile, unreadRecordings } from "./unread_recordings.ts";
+import { ARCHIVE, describePackedFile, unreadRecordings } from "./unread_recordings.ts";
 
 export type PathKind = FileKind | "folder";
 
@@ -123,7 +123,11 @@ const RUN_NEEDS_ETCD =
 async function contentsOf(folder: string): Promise<Contents> {
   const { found, skipped } = await searchFolder(folder);
   const isOfSeveralClusters = found.length === 0 && (await clustersBelow(folder)).length > 1;
-  const unread = isOfSeveralClusters ? [] : await unreadRecordings(folder, found.flatMap(({ files }) => files));
+  const files = found.flatMap(({ files }) => files);
+  // Recordings cannot be replayed together with message logs, so they are no part of such a run.
+  const hasLogs = found.some(({ format }) => format === "log");
+  const unread = (isOfSeveralClusters ? [] : await unreadRecordings(folder, files))
+    .map((one) => hasLogs ? { ...one, mayHoldMessages: false } : one);
   // Where both searches name a file, the reason that matters more stays.
   const matters = new Set(skipped.flatMap(({ file, mayHoldMessages }) => mayHoldMessages ? [file] : []));
   const added = unread.filter(({ file, mayHoldMessages }) => mayHoldMessages || !matters.has(file));
@@ -163,7 +167,10 @@ export async function classifyPath(path: string): Promise<PathKind> {
 
 async function noRecordingError(path: string, skipped: readonly SkippedFile[] = []): Promise<BadInput> {
   const unread = skipped.find(({ mayHoldMessages }) => mayHoldMessages);
-  if (unread !== undefined) return new BadInput(`${unread.file}: ${unread.reason}.`);
+  if (unread !== undefined) {
+    const otherwise = unread.reason === ARCHIVE ? ` Nothing else in ${path} is a recording or a message log.` : "";
+    return new BadInput(`${unread.file}: ${unread.reason}.${otherwise}`);
+  }
   const info = await stat(path).catch(() => null);
   if (info?.isDirectory()) return new BadInput(await describeEmptyDirectory(path));
   if (info === null) {

@@ -20,7 +20,7 @@ const ARCHIVE_NAME = /\.(?:tar|tar\.\w+|t[gbx]z2?|zip|7z|rar)$/i;
 /** Where a tar archive has its magic. */
 const TAR_MAGIC = { text: "ustar", offset: 257 };
 
-const ARCHIVE = "it is an archive, which is not searched. Unpack it first";
+export const ARCHIVE = "it is an archive, which is not searched. Unpack it first";
 const COMPRESSED = "it is a compressed recording. Decompress it first";
 const RENAMED =
   "it is a recording, but its name is not like 00000001.recording. Give each node's files a directory of " +

@@ -192,3 +192,12 @@ Deno.test("an archive is named as the cause, but neither it nor a copy spoils th
   assertMatch(out, /Not checked: .*\.bak/);
   assertMatch(out, /Verdict: passed\. .*says nothing about the state machine/);
 });
+
+Deno.test("recordings below a directory of message logs are named, but are no part of that run", async () => {
+  const folder = tempDirectory();
+  fs.cpSync(await recordedService(), `${folder}/service`, { recursive: true });
+  fs.writeFileSync(`${folder}/run.jsonl`, '{"nodes":[1]}\n{"type":"Campaign"}\n');
+  const { code, out } = await run("replay", "--strict", folder);
+  assertEquals(code, 0, out);
+  assertMatch(out, /Not checked: .*a recording in another place/);
+});

@@ -94,7 +94,7 @@ const CAUSES: readonly Cause<Work>[] = [
     when: is("UnfinishedApply"),
     text: ({ first }) =>
       "The state machine's `apply` or its command codec has thrown, or has never returned. `host.stopped` rejects with " +
-      `the error, and \`explain --index ${first}\` shows the command.`,
+      `the error, and \`explain --index ${first}\` shows where the command was proposed.`,
   },
   {
     id: "write-failed",
