@@ -34,7 +34,9 @@ export interface Capture {
   readonly size: number;
   /** Whether it has a function or an instance of a user's class, whose private data is not captured. */
   readonly mayHideData: boolean;
-  /** The name of a class in it that is known to have such data. */
+  /** The name of a user's class in it. */
+  readonly userClass: string | undefined;
+  /** The name of a class in it that is known to have private data. */
   readonly privateClass: string | undefined;
   readonly functions: readonly object[];
 }
@@ -54,6 +56,7 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
       root: comparable(value),
       size: sizeOf(value),
       mayHideData: false,
+      userClass: undefined,
       privateClass: undefined,
       functions: NONE,
     };
@@ -61,8 +64,10 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
   const composites = new Map<object, Composite>();
   let size = 0;
   let mayHideData = false;
+  let userClass: string | undefined;
   let privateClass: string | undefined;
   const functions: object[] = [];
+  const keyLists = new Map<unknown, readonly unknown[]>();
   const visit = (child: unknown): Captured => {
     size += sizeOf(child);
     if (!isReference(child)) return comparable(child);
@@ -75,11 +80,22 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
   // The loop also visits the objects that `fill` adds to the map.
   for (const [object, composite] of composites) {
     fill(composite, object, visit);
-    mayHideData ||= !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
+    composite.keys = sharedKeys(keyLists, composite.keys);
+    const isOpaque = !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
+    mayHideData ||= isOpaque;
     if (typeof object === "function") functions.push(object);
+    else if (isOpaque && composite.text === "" && classOf(object).hasMembers) userClass ??= composite.kind;
     if (hasPrivateData(composite)) privateClass ??= composite.kind;
   }
-  return { root, size, mayHideData, privateClass, functions };
+  return { root, size, mayHideData, userClass, privateClass, functions };
+}
+
+/** The records of a table have the same keys, and one list for all of them saves a third of the memory. */
+function sharedKeys(byFirstKey: Map<unknown, readonly unknown[]>, keys: readonly unknown[]): readonly unknown[] {
+  const known = byFirstKey.get(keys[0]);
+  if (known !== undefined && haveSameKeys(known, keys)) return known;
+  byFirstKey.set(keys[0], keys);
+  return keys;
 }
 
 /**
@@ -117,13 +133,12 @@ export function haveSameKeys(one: readonly unknown[], other: readonly unknown[])
   return one.length === other.length && one.every((key, i) => key === other[i]);
 }
 
-/** Besides private fields, that is a built-in object without fields, or an object whose fields are all closures. */
+/** That includes an instance that has methods but no fields, and an object whose fields are all closures. */
 function hasPrivateData({ access, source, text, values }: Composite): boolean {
-  if (typeof source === "function" || text !== "" || access === "index") return false;
-  const { hasPrivateFields, isNative } = classOf(source);
-  if (hasPrivateFields || access !== "field") return hasPrivateFields;
+  if (typeof source === "function" || text !== "" || access !== "field") return false;
+  const { hasMembers, hasPrivateData } = classOf(source);
   const isMethod = (value: Captured): boolean => value instanceof Composite && typeof value.source === "function";
-  return values.length === 0 ? isNative : Array.prototype.every.call(values, isMethod);
+  return hasPrivateData || (values.length === 0 ? hasMembers : Array.prototype.every.call(values, isMethod));
 }
 
 function fill(composite: Composite, object: object, visit: (child: unknown) => Captured): void {

@@ -3,7 +3,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "../../../core/fp_ts.ts";
 import { listInWords } from "../../runtime/words.ts";
-import type { Given, Subject } from "./copy.ts";
+import { type Given, type Subject, subjectOf } from "./copy.ts";
 import { describeEnd, describeUnreliable, errorOf } from "./describe_fault.ts";
 import { type DateReplacement, NEW_DATE, withWrappedGlobals } from "./environment.ts";
 import { type Fault, findFault } from "./find_fault.ts";
@@ -50,11 +50,10 @@ function faultOfPrevious(deployed: Given, change: Fault): Fault | null {
 }
 
 function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fault, Passed> {
-  const uncompared = new Set<string>();
-  const { fault, frozen, trace } = withWrappedGlobals(
-    dates,
-    ({ frozen, within }) => ({ ...findFault({ ...given, within, uncompared }), frozen }),
-  );
+  const { fault, frozen, subject, trace } = withWrappedGlobals(dates, ({ frozen, within }) => {
+    const subject = subjectOf(given, within);
+    return { ...findFault(subject), frozen, subject };
+  });
   const triesDates = dates === "nowhere" && mayCallNewDate(given, trace, fault);
   const ofDate = triesDates ? faultOfNewDate(given) : null;
   // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node.
@@ -65,7 +64,7 @@ function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fa
   }
   if (fault !== null) return E.left(fault);
 
-  const warnings = withWrappedGlobals(dates, ({ within }) => warningsOf({ ...given, within, uncompared }, trace));
+  const warnings = withWrappedGlobals(dates, ({ within }) => warningsOf({ ...subject, within }, trace));
   if (frozen.length > 0) {
     warnings.push(
       `It could not vary ${listInWords(frozen)}. Run it without frozen globals, such as --frozen-intrinsics.`,
@@ -75,7 +74,12 @@ function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fa
       `It could not vary ${NEW_DATE}, because the machine needs the real class. Make sure that no result depends on that call.`,
     );
   }
-  return E.right({ state: trace.state, restores: trace.checkpoints.size, changesState: changesState(trace), warnings });
+  return E.right({
+    state: trace.state,
+    restores: trace.checkpoints.size,
+    changesState: changesState(subject, trace),
+    warnings,
+  });
 }
 
 /** One run spares most machines the search with a replaced `Date`. */
@@ -108,7 +112,7 @@ function faultOfNewDate(given: Given): Fault | "unknown" | null {
 
 function withReplacedDate<A>(given: Given, dates: DateReplacement, run: (subject: Subject) => A): A | "unknown" {
   try {
-    return withWrappedGlobals(dates, ({ within }) => run({ ...given, within, uncompared: new Set() }));
+    return withWrappedGlobals(dates, ({ within }) => run(subjectOf(given, within)));
   } catch {
     return "unknown"; // the codec or the view has thrown, which it has not done with the real class
   }

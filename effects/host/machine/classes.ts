@@ -1,4 +1,6 @@
-// Reads from a user's class how its instances can be compared.
+// Finds how the instances of a user's class can be compared, from the names of its members and from what they do. Source
+// text is never read, because a comment or a compiler could change it.
+import { isInstance } from "../../runtime/realm.ts";
 
 export interface ClassTraits {
   /** The name of the method that compares two instances. */
@@ -7,25 +9,18 @@ export interface ClassTraits {
   readonly items: string | symbol | undefined;
   /** Which of `toJSON` and `toString` it defines. */
   readonly conversions: readonly string[];
-  /** Its getters, its methods such as `getTotal()` and `isOpen()`, and those that return a field that they have cached. */
+  /** Its public getters, and its methods such as `getTotal()` and `isOpen()`. */
   readonly accessors: readonly string[];
-  /** The fields that a public getter or method returns as they are. */
-  readonly exposedFields: readonly string[];
-  readonly isNative: boolean;
-  readonly hasPrivateFields: boolean;
+  /** Returns the public getters and methods without parameters that return `field` as it is. */
+  readonly membersReturning: (field: string) => readonly string[];
+  readonly hasMembers: boolean;
+  /** Whether a getter or a conversion needs something other than fields, as it does for a `#private` one. */
+  readonly hasPrivateData: boolean;
 }
 
 export const INTERNAL_PREFIX = /^[_$]+/;
 
 const EQUALITIES = ["equals", "isEqual", "isSame", "eq"];
-
-/** The use of a `#private` field, also as TypeScript, Babel and esbuild compile it, or of a `WeakMap` in its place. */
-const PRIVATE_FIELD = /\bthis\.#|_classPrivateField|__privateGet|\.get\(this\)/;
-
-// Calling an arbitrary method could have effects, so these are recognized by their source.
-const RETURNS_FIELD = /^[^{]*\{\s*return this\.([\w$]+);?\s*\}$/;
-const CACHES_FIELD =
-  /return\s*\(?this\.[\w$]+\s*(?:\?\?|\|\|)=|if\s*\(!?this\.([\w$]+).*this\.\1\s*=[^=].*return this\.\1/s;
 
 const BY_PROTOTYPE = new WeakMap<object, ClassTraits>();
 
@@ -40,33 +35,67 @@ export function classOf(instance: object): ClassTraits {
 
 function traitsOf(prototype: object): ClassTraits {
   let members: PropertyDescriptorMap = Object.create(null);
-  const sources: string[] = [];
   // The last prototype of the chain is that of `Object`.
   for (let owner = prototype; Object.getPrototypeOf(owner) !== null; owner = Object.getPrototypeOf(owner)) {
     members = { ...Object.getOwnPropertyDescriptors(owner), ...members };
-    sources.push(sourceOf(owner.constructor));
   }
   const isMethod = (key: string | symbol): boolean => typeof members[key]?.value === "function";
-  const publicNames = Object.keys(members).filter((name) => name !== "constructor" && !INTERNAL_PREFIX.test(name));
-  const isAccessor = (name: string): boolean => {
-    const { get, value } = members[name];
-    return get !== undefined ||
-      (value?.length === 0 && !sourceOf(value).includes("arguments") &&
-        (/^(get|is|has)[A-Z]/.test(name) || CACHES_FIELD.test(sourceOf(value))));
-  };
-  const returnedField = (name: string): string | undefined =>
-    RETURNS_FIELD.exec(sourceOf(members[name].get ?? members[name].value))?.[1];
+  const names = Object.keys(members).filter((name) => name !== "constructor");
+  const readers = names.filter((name) =>
+    !INTERNAL_PREFIX.test(name) &&
+    (members[name].get !== undefined || (isMethod(name) && members[name].value.length === 0))
+  );
+  const getters = readers.filter((name) => !isMethod(name));
+  const conversions = ["toJSON", "toString"].filter(isMethod);
+  const returning = new Map<string, readonly string[]>();
   return {
     equality: EQUALITIES.find(isMethod),
     items: [Symbol.iterator, "toArray"].find(isMethod),
-    conversions: ["toJSON", "toString"].filter(isMethod),
-    accessors: publicNames.filter(isAccessor),
-    exposedFields: publicNames.flatMap((name) => returnedField(name) ?? []),
-    isNative: sources.some((source) => source.includes("[native code]")),
-    hasPrivateFields: sources.some((source) => PRIVATE_FIELD.test(source)),
+    conversions,
+    accessors: readers.filter((name) => !isMethod(name) || /^(get|is|has)[A-Z]/.test(name)),
+    membersReturning(field) {
+      const found = returning.get(field) ?? readers.filter((name) => probe(members[name], field) === FIELD_VALUE);
+      returning.set(field, found);
+      return found;
+    },
+    hasMembers: names.length > 0,
+    hasPrivateData: [...getters, ...conversions].some((name) => isTypeError(probe(members[name], null))),
   };
 }
 
-function sourceOf(member: unknown): string {
-  return typeof member === "function" ? Function.prototype.toString.call(member) : "";
+const FIELD_VALUE = Symbol("the value of the field");
+const ABORTED = Symbol("aborted");
+
+/**
+ * Calls a member on a stand-in that has only `field`, and aborts the call at any other use of `this`. So it can change no
+ * instance. Returns what the member returns or throws.
+ */
+function probe({ get, value }: PropertyDescriptor, field: string | null): unknown {
+  const abort = (): never => {
+    throw ABORTED;
+  };
+  const standIn = new Proxy({}, { get: (_, key) => key === field ? FIELD_VALUE : abort(), set: abort });
+  try {
+    const result: unknown = withoutConsole(() => (get ?? value).call(standIn));
+    return isInstance(result, Promise) ? result.catch(() => {}) : result;
+  } catch (error) {
+    return error;
+  }
+}
+
+function isTypeError(result: unknown): boolean {
+  return Object(result).name === "TypeError";
+}
+
+const CONSOLE_METHODS = ["debug", "error", "info", "log", "trace", "warn"] as const;
+
+/** A library may print that a member is deprecated, although only the check has called it. */
+export function withoutConsole<A>(work: () => A): A {
+  const originals = CONSOLE_METHODS.map((name) => console[name]);
+  CONSOLE_METHODS.forEach((name) => Reflect.set(console, name, () => {}));
+  try {
+    return work();
+  } finally {
+    CONSOLE_METHODS.forEach((name, i) => Reflect.set(console, name, originals[i]));
+  }
 }

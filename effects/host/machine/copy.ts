@@ -12,6 +12,7 @@ import { type Difference, findDifference } from "./difference.ts";
 import { Environment, type Globals, type Setting } from "./environment.ts";
 import type { History } from "./history.ts";
 import { findRealDifference } from "./instances.ts";
+import { isReordered, readable } from "./snapshot_order.ts";
 
 /** What the test has asked to check. */
 export interface Given {
@@ -25,8 +26,14 @@ export interface Given {
 /** What all copies of one check have in common. */
 export interface Subject extends Given {
   readonly within: Globals["within"];
-  /** Collects the fields that the copies could not compare, in words. */
+  /** Collects what the copies could not compare, in words. */
   readonly uncompared: Set<string>;
+  /** Collects the internal fields that have differed between equal instances. */
+  readonly excused: Set<string>;
+}
+
+export function subjectOf(given: Given, within: Subject["within"]): Subject {
+  return { ...given, within, uncompared: new Set(), excused: new Set() };
 }
 
 /** A copy's state at one position. */
@@ -112,24 +119,35 @@ export class Copy {
 
   /**
    * A codec may write different bytes for equal states, such as a time or another order. So different bytes count only if
-   * decoding and encoding reproduces the expected ones.
+   * decoding and encoding reproduces the expected ones, or only reorders them.
    */
   #hiddenDifference({ seen, snapshot }: Checkpoint): Difference | null {
     const own = this.replica.save();
     if (equalBytes(own, snapshot)) return null;
-    const actual = this.#encodedAgain(own);
-    if (!equalBytes(this.#encodedAgain(snapshot), snapshot)) {
-      const owner = seen.privateClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
-      if (owner !== undefined) {
-        this.#subject.uncompared.add(
-          `the private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
-        );
-      }
-      return null;
+    const [again, actual] = [this.#encodedAgain(snapshot), this.#encodedAgain(own)];
+    if (equalBytes(again, snapshot)) {
+      // Equal collections with different layouts may write their items in different orders.
+      const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;
+      return hasOtherLayout ? this.#differenceBeyondOrder(snapshot, actual) : differenceOfSnapshots(snapshot, actual);
     }
-    // Equal collections with different layouts may write their items in different orders.
-    const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;
-    return hasOtherLayout && isReordered(snapshot, actual) ? null : differenceOfSnapshots(snapshot, actual);
+    // Two times may have the same digits by chance, but a second restore would not bring back the first.
+    const swapsParts = isReordered(again, snapshot) && equalBytes(this.#encodedAgain(again), snapshot);
+    if (swapsParts) return this.#differenceBeyondOrder(snapshot, own);
+    const owner = seen.privateClass ?? seen.userClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
+    if (owner !== undefined) {
+      this.#subject.uncompared.add(
+        `any private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
+      );
+    }
+    return null;
+  }
+
+  /** Two swapped fields look like two reordered items, unless JSON names them, so another order causes a warning. */
+  #differenceBeyondOrder(expected: Bytes, actual: Bytes): Difference | null {
+    const difference = differenceOfSnapshots(expected, actual);
+    if (difference === null || !isReordered(expected, actual)) return difference;
+    this.#subject.uncompared.add("the order within a snapshot, which a restore changes");
+    return null;
   }
 
   /** A function that both copies share holds no data of either. */
@@ -142,9 +160,8 @@ export class Copy {
   /** What `decode` drops from this copy's `snapshot`, unless the codec only reorders it, or writes other bytes each time. */
   #hiddenLoss(snapshot: Bytes): Difference | null {
     const again = this.#encodedAgain(snapshot);
-    const isHarmless = equalBytes(again, snapshot) || isReordered(again, snapshot) ||
-      !equalBytes(this.replica.save(), snapshot);
-    return isHarmless ? null : differenceOfSnapshots(snapshot, again);
+    const isHarmless = equalBytes(again, snapshot) || !equalBytes(this.replica.save(), snapshot);
+    return isHarmless ? null : this.#differenceBeyondOrder(snapshot, again);
   }
 
   #encodedAgain(snapshot: Bytes): Bytes {
@@ -155,21 +172,17 @@ export class Copy {
 }
 
 export function differenceOf(
-  { uncompared }: Subject,
+  { excused }: Subject,
   root: string,
   expected: Capture,
   actual: Capture,
   isRestored: boolean,
 ): Difference | null {
-  const onDoubt = (field: string): unknown => uncompared.add(`${field}, which differs after a restore`);
+  const onExcuse = (field: string): unknown => excused.add(field);
   const difference = expected.mayHideData
-    ? findRealDifference(expected.root, actual.root, { isRestored, onDoubt })
+    ? findRealDifference(expected.root, actual.root, { isRestored, onExcuse })
     : findDifference(expected.root, actual.root);
   return difference && { ...difference, path: root + difference.path };
-}
-
-function isReordered(one: Bytes, other: Bytes): boolean {
-  return equalBytes(one.toSorted(), other.toSorted());
 }
 
 function differenceOfSnapshots(expected: Bytes, actual: Bytes): Difference | null {
@@ -194,9 +207,4 @@ export class UnreadableState extends Error {}
 
 export function rootOf({ view }: Subject): string {
   return view === undefined ? "state" : "view(state)";
-}
-
-/** The value of a snapshot in JSON, so that a difference has a path. Any other snapshot stays bytes. */
-function readable(data: Bytes): unknown {
-  return E.getOrElse((): unknown => data)(E.tryCatch(() => JSON.parse(new TextDecoder().decode(data)), String));
 }

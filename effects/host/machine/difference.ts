@@ -6,6 +6,8 @@ import { type Captured, Composite, haveSameKeys } from "./capture.ts";
 export interface Difference {
   /** As a program would write it, such as `.users.get("ada")[2]`. */
   readonly path: string;
+  /** The same path as keys, unless it leads through something other than objects and arrays. */
+  readonly keys: readonly string[] | null;
   /** Short descriptions of both values. */
   readonly expected: string;
   readonly actual: string;
@@ -143,9 +145,11 @@ function hashOfText(text: string): number {
 }
 
 function describe(pair: Pair): Difference {
-  const steps: string[] = [];
-  for (let at = pair; at.parent !== null; at = at.parent) steps.push(stepOf(at));
-  steps.reverse();
+  const pairs: Pair[] = [];
+  for (let at = pair; at.parent !== null; at = at.parent) pairs.push(at);
+  const steps = pairs.reverse().map(stepOf);
+  const isPlain = pairs.every(({ access }) => access === "field" || access === "index");
+  const keys = isPlain ? pairs.map(({ key }) => String(key)) : null;
   if (steps.length > MAX_SHOWN_STEPS) steps.splice(MAX_SHOWN_STEPS / 2, steps.length - MAX_SHOWN_STEPS, "…");
   const { access, actual, expected } = pair;
   const skipped = typeof expected === "string" && typeof actual === "string" ? skippablePrefix(expected, actual) : 0;
@@ -153,7 +157,7 @@ function describe(pair: Pair): Difference {
     if (value === MISSING) return access === "has" ? "false" : "missing";
     return skipped > 0 ? `…${show(String(value).slice(skipped))}` : show(value);
   };
-  return { path: steps.join(""), expected: showWhole(expected), actual: showWhole(actual) };
+  return { path: steps.join(""), keys, expected: showWhole(expected), actual: showWhole(actual) };
 }
 
 /** Long strings are shown from shortly before their first difference. */

@@ -36,8 +36,8 @@ const OTHER_SETTING: Setting = { clock: "late", random: "high" };
 /** Each round of the search for the first faulty command divides the commands in question into this many parts. */
 const SEARCH_PARTS = 16;
 
-/** A round holds a captured state for each part. Beyond this many values in all, the error may name a range of commands. */
-const MAX_SEARCH_VALUES = 4_000_000;
+/** A round holds a checkpoint for each part. If they would cost more values than this, the error may name a range of commands. */
+const MAX_SEARCH_VALUES = 6_000_000;
 
 /** A random choice among a few values can look like the effect of a snapshot, but hardly this often in a row. */
 const CONFIRMATIONS = 8;
@@ -50,11 +50,10 @@ export function findFault(subject: Subject): { readonly trace: Trace; readonly f
   // Every copy starts from a decoded state, so data that `decode` shares looks like data that `apply` keeps outside.
   const shared = fault?.cause.type === "outside" ? runDecodes(subject, trace) : null;
   if (shared !== null) return { trace, fault: { ...shared, cause: { type: "decode" } } };
-  const stateSize = [...trace.checkpoints.values()].reduce((max, { seen }) => Math.max(max, seen.size), 0);
   // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
   while (fault !== null && fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
     const { matched, position } = fault;
-    if (stateSize * Math.min(position - matched, SEARCH_PARTS) > MAX_SEARCH_VALUES) {
+    if (trace.maxStateCost * Math.min(position - matched, SEARCH_PARTS) > MAX_SEARCH_VALUES) {
       return { trace, fault: narrowWithoutSearch(subject, fault) };
     }
     const step = Math.ceil((position - matched) / SEARCH_PARTS);

@@ -2,15 +2,15 @@
 // their layout and their caches. But `equals` may look only at an id, and `toJSON` may omit the very field that a snapshot
 // loses. So a class can only excuse certain fields, and whatever else it shows of its instances must still agree.
 import { type Captured, Composite } from "./capture.ts";
-import { classOf, type ClassTraits, INTERNAL_PREFIX } from "./classes.ts";
+import { classOf, type ClassTraits, INTERNAL_PREFIX, withoutConsole } from "./classes.ts";
 import { type Difference, findDifference, type Lens, type Part } from "./difference.ts";
 import { rebuildBoth, type Rebuilt } from "./rebuild.ts";
 
 export interface Tolerance {
   /** Whether a snapshot has built one of the values. Otherwise both have had the same calls, so little may differ. */
   readonly isRestored: boolean;
-  /** Gets an excused field, such as `Cart._total`, that may be data rather than a cache. */
-  readonly onDoubt: (field: string) => void;
+  /** Gets each excused internal field, such as `Cart._total`, because it may be data rather than a cache. */
+  readonly onExcuse: (field: string) => void;
 }
 
 /** An iterator may never end. */
@@ -19,7 +19,7 @@ const MAX_ITEMS = 2 ** 20;
 /** Like `findDifference`, but lets classes excuse differences between their instances. */
 export function findRealDifference(expected: Captured, actual: Captured, tolerance: Tolerance): Difference | null {
   if (findDifference(expected, actual) === null) return null;
-  return findDifference(expected, actual, lensOf(rebuildBoth(expected, actual), tolerance));
+  return withoutConsole(() => findDifference(expected, actual, lensOf(rebuildBoth(expected, actual), tolerance)));
 }
 
 function lensOf(rebuilt: ReadonlyMap<Composite, Rebuilt>, tolerance: Tolerance): Lens {
@@ -33,8 +33,8 @@ function lensOf(rebuilt: ReadonlyMap<Composite, Rebuilt>, tolerance: Tolerance):
     summaryOf(value) {
       const instance = rebuilt.get(value);
       if (instance === undefined || !describesItself(value)) return value;
-      const { items } = classOf(value.source);
-      return orNull(() => items === undefined ? resultOf(instance, "toJSON") : itemsOf(instance, items, true));
+      const hasItems = classOf(value.source).items !== undefined;
+      return orNull(() => hasItems ? itemsOf(instance, isSetLike(instance.object)) : resultOf(instance, "toJSON"));
     },
   };
 }
@@ -50,7 +50,7 @@ function partsToCompare(
   one: Rebuilt,
   other: Rebuilt,
   className: string,
-  { isRestored, onDoubt }: Tolerance,
+  { isRestored, onExcuse }: Tolerance,
 ): readonly Part[] {
   if (fields.length === 0) return [];
   const withoutCaches = (some: readonly Part[]): Part[] => some.filter((field) => !isLazyCache(field, one, other));
@@ -64,24 +64,28 @@ function partsToCompare(
   const isCertain = items !== undefined || (accepted !== null && hasJson);
   if (!isCertain && !isRestored) return withoutCaches(fields);
 
-  const excused = fields.filter(({ actual, expected, key }) => {
-    if (accepted?.has(key)) return true;
-    if (!INTERNAL_PREFIX.test(String(key))) return false;
-    if (isValueCollection || isOneObject(expected, actual)) return true;
-    return isRestored && !traits.exposedFields.includes(String(key));
-  });
+  const isInternal = ({ key }: Part): boolean => INTERNAL_PREFIX.test(String(key));
+  const excused = fields.filter((field) =>
+    accepted?.has(field.key) || (isInternal(field) && (isRestored || isValueCollection || isOneObject(field)))
+  );
   if (excused.length === 0) return withoutCaches(fields);
-  const names = excused.map(({ key }) => String(key));
   const parts = withoutCaches(fields.filter((field) => !excused.includes(field)));
   if (items !== undefined) {
-    const [expected, actual] = [one, other].map((instance) => itemsOf(instance, items, accepted !== null));
+    const ignoresOrder = isSetLike(one.object) && (accepted !== null || equalsInAnyOrder(one.object));
+    const [expected, actual] = [one, other].map((instance) => itemsOf(instance, ignoresOrder));
     parts.push({ access: "items", key: null, expected, actual });
   }
-  const members = isValueCollection
-    ? []
-    : [...traits.conversions, ...isCertain ? accessorsOf(traits, names) : traits.accessors];
-  parts.push(...members.flatMap((name) => resultsOf(name, one, other)));
-  for (const { key } of isCertain ? [] : withoutCaches(excused)) onDoubt(`${className}.${key}`);
+  if (!isValueCollection) {
+    const names = excused.map(({ key }) => String(key));
+    const unread = excused.filter((field) => !accepted?.has(field.key) && !isOneObject(field));
+    const members = new Set([
+      ...traits.conversions,
+      ...isCertain ? accessorsOf(traits, names) : traits.accessors,
+      ...unread.flatMap(({ key }) => traits.membersReturning(String(key))),
+    ]);
+    parts.push(...[...members].flatMap((name) => resultsOf(name, one, other)));
+  }
+  for (const { key } of withoutCaches(excused.filter(isInternal))) onExcuse(`${className}.${key}`);
   return parts;
 }
 
@@ -97,7 +101,8 @@ function isLazyCache({ actual, expected, key }: Part, one: Rebuilt, other: Rebui
   const isEmpty = (value: unknown): boolean => value === null || value === undefined;
   if (isEmpty(expected) === isEmpty(actual)) return false;
   const { captureResult, object } = isEmpty(expected) ? one : other;
-  for (const name of classOf(object).accessors) {
+  const { accessors, membersReturning } = classOf(object);
+  for (const name of [...membersReturning(String(key)), ...accessors]) {
     orNull(() => memberOf(object, name));
     const computed: unknown = Reflect.get(object, String(key));
     if (!isEmpty(computed)) return findDifference(expected ?? actual, captureResult(computed)) === null;
@@ -106,7 +111,7 @@ function isLazyCache({ actual, expected, key }: Part, one: Rebuilt, other: Rebui
 }
 
 /** Such an object belongs to the library, as a locale with its caches does. */
-function isOneObject(expected: Captured, actual: Captured): boolean {
+function isOneObject({ actual, expected }: Part): boolean {
   return expected instanceof Composite && actual instanceof Composite && expected.source === actual.source;
 }
 
@@ -139,17 +144,37 @@ function resultOf({ captureResult, object }: Rebuilt, name: string): Captured {
   return captureResult(memberOf(object, name));
 }
 
-function itemsOf({ captureResult, object }: Rebuilt, method: string | symbol, ignoresOrder: boolean): Captured {
+function itemsOf({ captureResult, object }: Rebuilt, ignoresOrder: boolean): Captured {
+  const items = listItems(object);
+  if (!ignoresOrder) return captureResult(items);
+  const isEntry = (item: unknown): item is [unknown, unknown] => Array.isArray(item) && item.length === 2;
+  return captureResult("set" in object && items.every(isEntry) ? new Map(items) : new Set(items));
+}
+
+function listItems(collection: object): readonly unknown[] {
+  const { items: method = Symbol.iterator } = classOf(collection);
   const items: unknown[] = [];
-  const listed = Object(memberOf(object, method));
+  const listed = Object(memberOf(collection, method));
   for (const item of method === Symbol.iterator ? { [Symbol.iterator]: () => listed } : listed) {
     if (items.push(item) > MAX_ITEMS) throw new RangeError("The collection has too many items.");
   }
-  // The order of a `Map` or a `Set` of Immutable.js depends on its history.
-  const isHashed = "@@__IMMUTABLE_ITERABLE__@@" in object && !("@@__IMMUTABLE_ORDERED__@@" in object);
-  if (isHashed && "@@__IMMUTABLE_KEYED__@@" in object) return captureResult(new Map(items as [unknown, unknown][]));
-  const isSetLike = "has" in object && !("indexOf" in object);
-  return captureResult(isHashed || (ignoresOrder && isSetLike) ? new Set(items) : items);
+  return items;
+}
+
+function isSetLike(collection: object): boolean {
+  return "has" in collection && !("indexOf" in collection);
+}
+
+/** Asks the class whether order matters to it, by building two collections from the very same items. */
+function equalsInAnyOrder(collection: object): boolean {
+  const { equality } = classOf(collection);
+  const items = listItems(collection);
+  return equality !== undefined && orNull(() => {
+        const [one, other] = [items, items.toReversed()].map((list) =>
+          Reflect.construct(collection.constructor, [list])
+        );
+        return listItems(one).length === items.length && memberOf(one, equality, other);
+      }) === true;
 }
 
 /** Reads a getter or calls a method of the class. A function in a field could be bound to the machine's own object. */

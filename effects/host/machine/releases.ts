@@ -3,7 +3,8 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { capture } from "./capture.ts";
-import { Copy, type Given, type Subject } from "./copy.ts";
+import { Copy, type Given, type Subject, subjectOf } from "./copy.ts";
+import { findDifference } from "./difference.ts";
 import type { Fault } from "./find_fault.ts";
 import { compare, isOfReply, type Mismatch, REFERENCE_SETTING, restoredCopy } from "./runs.ts";
 
@@ -26,12 +27,12 @@ const BUDGET_BYTES_PER_COMMAND = 400;
 /** Each round of the search for the first changed state divides the commands in question into this many parts. */
 const SEARCH_PARTS = 8;
 
-/** No round begins that could take the search beyond this many bytes of snapshots. The error then names a range. */
-const MAX_SEARCH_BYTES = 500_000_000;
+/** No round begins that could take the search beyond this many bytes of snapshots. */
+const MAX_SEARCH_BYTES = 300_000_000;
 
 /** Compares every reply, and the states as often as the budget allows. */
 export function compareReleases(given: Given, previous: Given["machine"]): Comparison {
-  const subject: Subject = { ...given, within: (_, work) => work(), uncompared: new Set() };
+  const subject = subjectOf(given, (_, work) => work());
   const releases = new Releases(subject, { ...subject, machine: previous });
   const isWithinBudget = (position: number): boolean =>
     releases.comparedBytes <= INITIAL_BUDGET_BYTES + position * BUDGET_BYTES_PER_COMMAND;
@@ -47,7 +48,7 @@ function findFirst(releases: Releases, known: Mismatch): Mismatch {
   while (found.position - found.matched > 1) {
     const { matched, position } = found;
     if (releases.comparedBytes + SEARCH_PARTS * releases.stateBytes > limit) {
-      return isOfReply(known) ? { ...known, matched: known.position - 1 } : found;
+      return isOfReply(known) ? { ...known, matched: known.position - 1 } : releases.followField(found);
     }
     const step = Math.ceil((position - matched) / SEARCH_PARTS);
     const closer = releases.run(position, (at) => at > matched && (at - matched) % step === 0).mismatch;
@@ -115,6 +116,29 @@ class Releases {
       else mismatch = { position, matched, what };
     }
     return { mismatch, end: null };
+  }
+
+  /**
+   * For states that are too large to search: reads only the field that differs, after each command. Returns `known`, with
+   * its range of commands, if that field cannot be read in this way.
+   */
+  followField(known: Mismatch): Mismatch {
+    const subjects = [this.#previous, this.#next];
+    const arePlain = subjects.every(({ machine, view }) => machine.stateCodec === undefined && view === undefined);
+    if (known.what.type !== "differs" || known.what.difference.keys === null || !arePlain) return known;
+    const { keys, path } = known.what.difference;
+    const copies = subjects.map((subject) => new Copy(subject, REFERENCE_SETTING));
+    for (let position = 1; position <= known.position; position++) {
+      const [expected, actual] = copies.map((copy) => {
+        copy.apply(position);
+        return keys.reduce((parent, key) => Object(parent)[key], copy.replica.state);
+      });
+      const areObjects = Object(expected) === expected && Object(actual) === actual;
+      const found = areObjects ? null : findDifference(capture(expected).root, capture(actual).root);
+      if (found === null || position <= known.matched) continue;
+      return { position, matched: position - 1, what: { type: "differs", difference: { ...found, path, keys } } };
+    }
+    return known;
   }
 
   /**

@@ -19,6 +19,9 @@ export const REFERENCE_SETTING: Setting = { clock: "early", random: "low" };
 const INITIAL_BUDGET = 100_000;
 const BUDGET_PER_COMMAND = 20;
 
+/** Estimates the cost of a state from the size of its JSON. */
+const JSON_BYTES_PER_VALUE = 8;
+
 export interface Trace {
   /** By position. A reply is missing if it was beyond the budget. */
   readonly replies: ReadonlyMap<number, Capture>;
@@ -29,6 +32,8 @@ export interface Trace {
   /** Why the reference has stopped early, if it has. */
   readonly stop: Mismatch | null;
   readonly state: unknown;
+  /** What the largest checkpoint has cost, in values. */
+  readonly maxStateCost: number;
 }
 
 /** The first position at which a copy has failed, or has not matched the trace. */
@@ -53,15 +58,23 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
   const replies = new Map<number, Capture>();
   const checkpoints = new Map<number, Checkpoint>();
   const shapes = new Shapes();
-  let [stateCost, shapeCost, replyCost, matched] = [0, 0, 0, 0];
+  let [stateCost, shapeCost, replyCost, maxStateCost, matched] = [0, 0, 0, 0, 0];
   const traceTo = (end: number, stop: Mismatch | null): Trace => ({
     replies,
     checkpoints,
     end,
     stop,
     state: copy.replica.state,
+    maxStateCost,
   });
-  for (let position = 0; position <= end; position++) {
+  const stored = storedCheckpoint(subject);
+  if (stored !== null) {
+    checkpoints.set(0, stored);
+    shapes.isNew(copy.replica.state);
+    shapes.cover();
+    stateCost = shapeCost = maxStateCost = stored.snapshot.length / JSON_BYTES_PER_VALUE;
+  }
+  for (let position = stored === null ? 0 : 1; position <= end; position++) {
     const budget = INITIAL_BUDGET + position * BUDGET_PER_COMMAND;
     if (position > 0) {
       const reply = copy.apply(position);
@@ -90,9 +103,23 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
     const cost = seen.size + snapshot.right.length / BYTES_PER_VALUE;
     if (isRegular) stateCost += cost;
     else shapeCost += cost;
+    maxStateCost = Math.max(maxStateCost, cost);
     matched = position;
   }
   return traceTo(end, null);
+}
+
+/** A node's snapshot in plain JSON is a checkpoint as it is. Few checks need its state, so that is captured on demand. */
+function storedCheckpoint(subject: Subject): Checkpoint | null {
+  const { history: { snapshots, start }, machine, view } = subject;
+  if (!start?.data.length || snapshots.size > 0 || machine.stateCodec !== undefined || view !== undefined) return null;
+  let seen: Capture | undefined;
+  return {
+    snapshot: start.data,
+    get seen() {
+      return seen ??= restoredCopy(subject, start.data).look();
+    },
+  };
 }
 
 /** Runs a copy that takes no snapshot. Also returns the clocks and the sources of randomness that it has used. */

@@ -1,5 +1,6 @@
 // Finds what a passed check has left open. A correct machine can cause each of these warnings, so none is a fault.
 import { equalBytes } from "../../runtime/bytes.ts";
+import { listInWords } from "../../runtime/words.ts";
 import { logCodec } from "../shell/machine_codecs.ts";
 import { orThrow } from "../shell/replica.ts";
 import { capture } from "./capture.ts";
@@ -10,13 +11,16 @@ import { findLackingField } from "./recorded.ts";
 import { compare, follow, REFERENCE_SETTING, type Trace } from "./runs.ts";
 
 export function warningsOf(subject: Subject, trace: Trace): string[] {
-  return [describeUncompared, describeHiddenField, describeCommandCodec].flatMap((describe) =>
+  return [describeUncompared, describeExcused, describeHiddenField, describeCommandCodec].flatMap((describe) =>
     describe(subject, trace) ?? []
   );
 }
 
-export function changesState({ checkpoints }: Trace): boolean {
+export function changesState({ machine, view }: Subject, { checkpoints }: Trace): boolean {
   const [first, ...later] = checkpoints.values();
+  // This spares a large state the comparison, because equal states have JSON of equal length.
+  const isJson = machine.stateCodec === undefined && view === undefined;
+  if (isJson && later.some(({ snapshot }) => snapshot.length !== first.snapshot.length)) return true;
   return later.some(({ seen, snapshot }) =>
     findDifference(first.seen.root, seen.root) !== null || (seen.mayHideData && !equalBytes(first.snapshot, snapshot))
   );
@@ -33,6 +37,13 @@ function describeUncompared({ uncompared, view }: Subject, { checkpoints, replie
   }
   if (fields.size === 0) return null;
   return `It could not compare ${[...fields].join("; ")}. Let replies and the option view return plain data.`;
+}
+
+function describeExcused({ excused }: Subject): string | null {
+  if (excused.size === 0) return null;
+  return `It could not compare ${listInWords([...excused])} between instances that are otherwise equal. ` +
+    "That is harmless for a cache, but the stateCodec must restore any data. " +
+    "To avoid this warning, let replies and the option view return plain data.";
 }
 
 function describeHiddenField(subject: Subject, trace: Trace): string | null {

@@ -10,6 +10,7 @@ import rfdc from "rfdc";
 import { type Command, inPlace, jsonOf, type Machine, storing } from "./machines.ts";
 
 const PASSES = /^passes$/;
+const EXCUSES = /^warns.*could not compare \w+\._\w+.* between instances/;
 const LOSES = /^fails.*a snapshot loses/;
 const CBOR = {
   encode: (value: any) => cbor.encode(value),
@@ -93,6 +94,83 @@ class Account extends Entity {
   }
 }
 
+/** Its comments, such as one on this.#secret, and its other methods must not change a verdict. */
+class Commented extends Entity {
+  declare _debt?: number;
+  declare _label?: string;
+  declare text?: string;
+  owes() {
+    // Not this.#debt, which toJSON could not omit by mistake.
+    return this._debt;
+  }
+  label() {
+    return this._label ?? `account ${this.id}`;
+  }
+  title() {
+    /* Computed once. */ if (typeof this.text === "undefined") this.text = this.id;
+    return this.text;
+  }
+  close() {
+    console.warn("close is deprecated");
+    this.id = "closed";
+  }
+  async save() {
+    return await Promise.resolve(this.id);
+  }
+}
+
+class Receipt {
+  readonly #cents: number;
+  readonly currency = "EUR";
+  constructor(cents: number) {
+    this.#cents = cents;
+  }
+  get cents() {
+    return this.#cents;
+  }
+}
+
+class Cart {
+  _prices: number[] = [];
+  _discount = 0;
+  *[Symbol.iterator]() {
+    yield* this._prices;
+  }
+  total() {
+    return this._prices.reduce((sum, price) => sum + price, 0) - this._discount;
+  }
+  toJSON() {
+    return { _prices: this._prices };
+  }
+}
+
+function cart(replyOf: (one: Cart) => unknown): Machine {
+  const update = (
+    one: Cart,
+    { n, op }: Command,
+  ) => (op === "put" ? one._prices.push(n) : one._discount = n, replyOf(one));
+  return inPlace(new Cart(), update, jsonOf(undefined, (json) => Object.assign(new Cart(), json)));
+}
+
+class Purse {
+  #credit: number;
+  #debit: number;
+  constructor(credit: number, debit: number) {
+    [this.#credit, this.#debit] = [credit, debit];
+  }
+  book({ n, op }: Command) {
+    if (op === "put") this.#credit += n;
+    else this.#debit += n;
+  }
+  toJSON() {
+    return { credit: this.#credit, debit: this.#debit };
+  }
+}
+
+function purse(from: (json: any) => Purse, to?: (one: Purse) => unknown): Machine {
+  return inPlace(new Purse(0, 0), (one, command) => one.book(command), jsonOf(to, from));
+}
+
 /** Its snapshots keep only the ids. */
 function byId(Class: typeof Shown, more: (n: number, key: string) => object): Machine {
   return values(({ key, n }) => new Class(key, more(n, key)), ({ id }) => id, (id) => new Class(id));
@@ -101,16 +179,28 @@ function byId(Class: typeof Shown, more: (n: number, key: string) => object): Ma
 const YEAR_2090 = Date.UTC(2090, 0);
 
 export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, verdict: RegExp]>> = {
-  "an Immutable.List of plain objects": [() => collection(Immutable.List, queue), PASSES],
-  "an Immutable.Map": [() => collection(Immutable.Map, table), PASSES],
-  "an Immutable.OrderedMap": [() => collection(Immutable.OrderedMap, table), PASSES],
+  "an Immutable.List of plain objects": [() => collection(Immutable.List, queue), EXCUSES],
+  "an Immutable.Map": [() => collection(Immutable.Map, table), EXCUSES],
+  "an Immutable.OrderedMap": [() => collection(Immutable.OrderedMap, table), EXCUSES],
   "an Immutable.Set of records": [
     () =>
       collection(
         (rows) => Immutable.Set(rows.map((row) => Row(row))),
         (set, c) => c.op === "drop" ? set.filter(({ key }: Command) => key !== c.key) : set.add(Row(c)),
       ),
-    PASSES,
+    EXCUSES,
+  ],
+  "an Immutable.Set of plain objects that is restored in reverse": [
+    () => collection((rows) => Immutable.Set(rows.reverse()), (set, { n }) => set.add({ n })),
+    EXCUSES,
+  ],
+  "an Immutable.Map that is restored in reverse": [
+    () => collection((rows) => Immutable.Map(rows.reverse()), table),
+    EXCUSES,
+  ],
+  "an Immutable.OrderedSet that is restored in reverse": [
+    () => collection((rows) => Immutable.OrderedSet(rows.reverse()), (set, { n }) => set.add({ n })),
+    LOSES,
   ],
   "an Immutable.List that is restored in reverse": [
     () => collection((jobs) => Immutable.List(jobs).reverse(), queue),
@@ -128,9 +218,9 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     () => collection(Immutable.Map, (map, { key }) => map.set(key, Math.random())),
     /^fails.*state\.get\("k\d"\).*Math\.random/,
   ],
-  "a denque": [() => collection((jobs) => new Denque(jobs), mutableQueue), PASSES],
+  "a denque": [() => collection((jobs) => new Denque(jobs), mutableQueue), EXCUSES],
   "a denque that loses an item": [() => collection((jobs) => new Denque(jobs.slice(0, 3)), mutableQueue), LOSES],
-  "moments": [() => values(({ n }) => moment.utc(0).add(n, "days"), (at) => at, (text) => moment.utc(text)), PASSES],
+  "moments": [() => values(({ n }) => moment.utc(0).add(n, "days"), (at) => at, (text) => moment.utc(text)), EXCUSES],
   "moments that lose their offset": [
     () => values(({ n }) => moment(n).utcOffset(60), (at) => at, (text) => moment.utc(text)),
     LOSES,
@@ -155,6 +245,28 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
   "a lost internal field that a getter shows": [() => byId(Account, (_balance) => ({ _balance })), LOSES],
   "a lost internal field that nothing shows": [() => byId(Shown, (_cache) => ({ _cache })), /^warns.*Shown\._cache/],
   "a lost internal field that a method returns": [() => byId(Account, (_debt) => ({ _debt })), LOSES],
+  "a lost internal field of an iterable": [() => cart(() => null), /^warns.*Cart\._discount/],
+  "a lost internal field of an iterable that a later reply shows": [() => cart((one) => one.total()), LOSES],
+  "a lost internal field that a method with a comment returns": [() => byId(Commented, (_debt) => ({ _debt })), LOSES],
+  "an internal cache that a method prefers to its computation": [
+    () => byId(Commented, (_, key) => ({ _label: `account ${key}` })),
+    EXCUSES,
+  ],
+  "a lazy cache whose method has a comment": [() => byId(Commented, (_, key) => ({ text: key })), PASSES],
+  "a reply whose comment only mentions a private field": [
+    () => inPlace({ n: 0 }, (state, { key }) => (state.n++, new Commented(key))),
+    PASSES,
+  ],
+  "a reply with a public and a private field": [
+    () => inPlace({ n: 0 }, (state, { n }) => (state.n++, new Receipt(n))),
+    /^warns.*private data of Receipt in replies/,
+  ],
+  "a decode that swaps two private fields": [() => purse(({ credit, debit }) => new Purse(debit, credit)), LOSES],
+  "a decode that keeps two private fields": [() => purse(({ credit, debit }) => new Purse(credit, debit)), PASSES],
+  "a decode that swaps two private fields of a tuple": [
+    () => purse(([credit, debit]) => new Purse(debit, credit), (one) => Object.values(one.toJSON())),
+    LOSES,
+  ],
   "a lazy cache": [() => byId(Account, (_, key) => ({ text: `account ${key}` })), PASSES],
   "a stale cache": [() => byId(Account, () => ({ text: "stale" })), LOSES],
   "a random internal field": [() => byId(Entity, () => ({ _token: Math.random() })), /^fails.*Math\.random/],
