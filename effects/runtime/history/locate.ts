@@ -51,7 +51,9 @@ function locateStorage(path: string): string {
   const candidates = storages.length > 0 ? storages : children.filter((child) => childrenOf(child).some(isStorage));
   if (candidates.length > 0) throw unreadable(path, `it has nodes' data further down, in ${listSome(candidates)}.`);
   if (names.length === 0) throw unreadable(path, "the directory is empty.");
-  throw unreadable(path, describeFiles(children) ?? `it has no log, but ${listSome(names)}.`);
+  // Each node records into a directory of its own.
+  const files = describeFiles(children) ?? describeFiles(children.flatMap((child) => childrenOf(child).slice(0, 1)));
+  throw unreadable(path, files ?? `it has no log, but ${listSome(names)}.`);
 }
 
 function describeFiles(paths: readonly string[]): string | null {
@@ -69,7 +71,7 @@ const FILE_DESCRIPTIONS = {
   segment: "only one segment of a log.",
   recording: "a recording, which lacks the data of snapshots.",
   archive: "an archive. Unpack it first.",
-  text: "text. For a message log of startHost, use the option log of checkMachine.",
+  text: "text. For a message log of startHost, use the option log of checkMachine instead.",
   other: "not a backup.",
 } as const;
 

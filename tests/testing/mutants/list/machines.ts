@@ -80,4 +80,22 @@ export const MACHINES: readonly Mutant[] = [
     replace: "false",
     ...caughtBy("a hidden new field fails", "machine/releases_landing_test.ts"),
   },
+  {
+    name: "check-machine-ignores-changed-replies",
+    description: "A release that changes only a reply passes.",
+    file: "effects/host/machine/releases.ts",
+    find: "if (difference !== null) mismatch =",
+    replace: "if (false) mismatch =",
+    ...caughtBy("a history with a changed reply", "machine/history_test.ts"),
+  },
+  {
+    name: "history-applies-skipped-entries",
+    description: "A history has the commands that the node has skipped.",
+    file: "effects/runtime/history/read_history.ts",
+    find: "system, skipEntries);",
+    replace: "system);",
+    area: "shell",
+    detector: { by: "tests", file: "tests/runtime/history/read_history_landing_test.ts", filter: "applied index" },
+    expected: ["applied index"],
+  },
 ];
