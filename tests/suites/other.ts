@@ -42,6 +42,7 @@ import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";
 import "../host/log_to_test_test.ts";
 import "../host/machine/check_machine_test.ts";
+import "../host/machine/history_test.ts";
 import "../host/other_shell_test.ts";
 import "../host/parts_test.ts";
 import "../host/pure_host_test.ts";

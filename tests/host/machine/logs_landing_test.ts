@@ -206,7 +206,9 @@ Deno.test("replay does not blame the machine if a host applies an entry that is 
   log.push(`raftfold: applied 1 ${lastIndex} a`);
   await cluster.clock.advance(5_000);
   log.push(`raftfold: applied 2 ${lastIndex} nothing`);
-  assertEquals(right(checkLog(log)).violations.map(({ cause }) => cause), ["The log does not show one."]);
+  const [violation, ...others] = right(checkLog(log)).violations;
+  assertEquals(others, []);
+  assertMatch(violation.cause ?? "", /^The log cannot tell why(?!.*machine)/);
 });
 
 Deno.test("shrink names checkMachine if a log has nothing to shrink", async () => {
