@@ -15,6 +15,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "./clock/clock.ts";
 import { countingLogger } from "./logging/recurring.ts";
 import { errorLogger } from "./logging/writers.ts";
+import { adapterHooksOf } from "./node/contract/adapter_hooks.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
@@ -249,7 +250,7 @@ function startOn<Command, Reply, Query, Answer>(
   return pipe(
     identityOf(storage, settings, config),
     TE.map((identity) => ({ identity })),
-    TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
+    TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings))),
     TE.bindW(
       "opened",
       ({ identity }) =>
@@ -298,7 +299,10 @@ function identityOf<Command, Reply, Query, Answer>(
 }
 
 /** Refuses a downgrade: the log may hold entries that this program cannot apply. */
-function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFailure, void> {
+function checkVersions(
+  stored: NodeMetadata,
+  { appVersion, stateMachine }: { readonly appVersion: number; readonly stateMachine: object },
+): Either<StartFailure, void> {
   if (!Number.isSafeInteger(appVersion) || appVersion < 0) {
     const message = `Cannot start: \`appVersion\` must be a non-negative integer, got ${JSON.stringify(appVersion)}.`;
     return E.left(new StartFailure({ type: "Settings", message }));
@@ -307,7 +311,10 @@ function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFa
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
-  const message = `Cannot start: the data directory requires ${problem}. Upgrade the node.`;
+  const mayUndo = stored.version <= SUPPORTED_VERSION && adapterHooksOf(stateMachine) !== undefined;
+  const undo =
+    ` To undo a release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
+  const message = `Cannot start: the data directory requires ${problem}. Upgrade the node.${mayUndo ? undo : ""}`;
   return E.left(new StartFailure({ type: "Identity", message }));
 }
 

@@ -1,13 +1,11 @@
 // What to do about states that differ. A node's alarm and the next steps of `status` and `doctor` give the same advice.
 
-const FAILING_TEST =
-  "To get a failing test of a machine of `stateMachineOf`, first copy the data directory, and call " +
-  "`checkMachine(machine, { history: await readHistory(copy) })`, with the old machine as `previous` if it has changed.";
+export const FAILING_TEST: string = "To get a failing test of a machine of `stateMachineOf`, first copy the data " +
+  "directory, and call `checkMachine(machine, { history: await readHistory(copy), withTime })`. Omit `withTime` if the " +
+  "machine has none, and pass the old machine as `previous` if it has changed.";
 
 const UNDO = "To undo a change, start the old code before the node takes a snapshot or a backup, with the new " +
   "`appVersion` if every member has had it.";
-
-const MANUAL = "See docs/reference/integrity.md#undo-or-accept-a-change.";
 
 /** For a node whose replay has given another state than before. */
 export const REPLAY_ADVICE: string = [
@@ -16,7 +14,7 @@ export const REPLAY_ADVICE: string = [
   "To accept it, start without `strictReplay`, call `compact()`, and restart.",
   "If `apply` is not deterministic, no code can reproduce this history: deploy the fix without `strictReplay`, call " +
   "`compact()` at the node whose state you keep and `repairFrom(id)` at the others, restart them, and set the option again.",
-  MANUAL,
+  "See docs/reference/integrity.md#undo-or-accept-a-change.",
 ].join(" ");
 
 /** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
@@ -29,6 +27,6 @@ export function replicaAdvice(protocols: readonly string[]): string {
     FAILING_TEST,
     "Then deploy the old code or a fix, without `strictReplay`. If the nodes still differ, call `compact()` at the one " +
     "whose state you keep and `repairFrom(id)` at the others. Restart them, and set the option again if you use it.",
-    MANUAL,
+    "See docs/reference/integrity.md#nondeterministic-history.",
   ].join(" ");
 }

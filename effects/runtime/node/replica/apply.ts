@@ -7,12 +7,14 @@ import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
 import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Cancel, type Clock, TimeSlice } from "../../clock/clock.ts";
+import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { isInstance } from "../../realm.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
 import { recordUpdateIn } from "../state/cluster_record.ts";
 import type { Engine } from "../state/engine.ts";
+import { adapterHooksOf } from "../contract/adapter_hooks.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
 import { StateCorruption, type StateMachine } from "../contract/state_machine.ts";
@@ -63,6 +65,10 @@ export interface ReplayCheck {
   /** Called at each index. Applying waits for the result. */
   check(): Promise<void>;
 }
+
+/** Under `stateMachineOf`, the state is rebuilt at each start, so fixed code continues without any loss. */
+const FIX_APPLY = `Fix \`apply\` so that it handles this command, and restart. ${FAILING_TEST} ` +
+  "See docs/guides/service.md#turn-an-alarm-into-a-test";
 
 const MAX_BATCH_ENTRIES = 1024;
 /** A durable state machine buffers a whole batch before it can apply backpressure. */
@@ -317,7 +323,7 @@ export class Applier<Command, Reply, Query, Answer> {
       return null;
     }
     const failed = (error: unknown): never => {
-      throw batch.failure(error);
+      throw batch.failure(error, adapterHooksOf(machine) && FIX_APPLY);
     };
     let replies: readonly Reply[] | Promise<readonly Reply[]>;
     try {

@@ -124,8 +124,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   /**
    * Adds the batch's log position and advice to an error from `apply`. Errors of the log and corruption pass through.
+   * `remedy` is what to try before skipping the entry, without a final period.
    */
-  failure(error: unknown): unknown {
+  failure(error: unknown, remedy?: string): unknown {
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
     const why = reasonOf(error).replace(/\.$/, "");
@@ -137,10 +138,11 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
       );
     }
     if (first === last) {
-      return unappliableEntryError(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);
+      return unappliableEntryError(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`, remedy);
     }
     return new Error(
       `Cannot apply one of the committed entries ${first.index} to ${last.index}: ${why}. ` +
+        (remedy === undefined ? "" : `${remedy}. `) +
         "If that stops every node, start one with `skipEntries: []`: it names the entry.",
     );
   }
@@ -255,9 +257,10 @@ function unreadableEntryError(entry: EntryId, why: string): Error {
   return unappliableEntryError(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
 }
 
-function unappliableEntryError({ index }: EntryId, what: string): Error {
+function unappliableEntryError({ index }: EntryId, what: string, remedy?: string): Error {
+  const condition = remedy === undefined ? "If that stops every node," : `${remedy}. If no fix is possible,`;
   return new Error(
-    `${what}. If that stops every node, start all of them with \`skipEntries: [${index}]\`, or run \`recover --skip-entry ${index}\` on each.`,
+    `${what}. ${condition} start all of them with \`skipEntries: [${index}]\`, or run \`recover --skip-entry ${index}\` on each.`,
   );
 }
 

@@ -25,9 +25,11 @@ export function describeReplay({ first, mark, matchedAt }: Differs, appVersion: 
 
 /** `appVersions` are those of the nodes in the difference. */
 export function describeSamples({ groups, index, matchedAt }: PeerDifference, appVersions: readonly number[]): string {
-  const sides = groups.map(nodeList).join(" as on ");
-  return [`at index ${index}, the state is not the same on ${sides}`, ...lastMatch(matchedAt), causeAmong(appVersions)]
-    .join(". ");
+  const isEachAlone = groups.every(({ length }) => length === 1);
+  const difference = isEachAlone
+    ? `the state is different on each of ${nodeList(groups.flat())}`
+    : `the state is not the same on ${groups.map(nodeList).join(" as on ")}`;
+  return [`at index ${index}, ${difference}`, ...lastMatch(matchedAt), causeAmong(appVersions)].join(". ");
 }
 
 /** `copyLabel` says why a node has no vote. */

@@ -176,13 +176,13 @@ export class Integrity {
     if (marks.difference !== null) return this.#replayAlarm(marks.difference);
     if (sampleDifference !== null && (divergence === null || machine.digest === undefined)) {
       const { groups, index } = sampleDifference;
-      const [[node]] = groups.filter(({ length }) => length === groups[groups.length - 1].length);
-      return this.#peerAlarm(node, index, describeSamples(sampleDifference, versionsOf(groups.flat())));
+      const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
+      return this.#peerAlarm(smallest.flat(), index, describeSamples(sampleDifference, versionsOf(groups.flat())));
     }
     if (divergence === null) return null;
-    const { differing: [node], digests, index } = divergence;
+    const { differing, digests, index } = divergence;
     const cause = this.#parts.protocols().includes("resp") ? "" : `. ${causeAmong(versionsOf([...digests.keys()]))}`;
-    return this.#peerAlarm(node, index, `at index ${index}, ${this.#describe(divergence)}${cause}`);
+    return this.#peerAlarm(differing, index, `at index ${index}, ${this.#describe(divergence)}${cause}`);
   }
 
   #replayAlarm(difference: Differs): IntegrityAlarm {
@@ -197,11 +197,12 @@ export class Integrity {
     };
   }
 
-  #peerAlarm(node: NodeId, index: number, what: string): IntegrityAlarm {
-    const { marks, protocols } = this.#parts;
+  /** Names this node if it is among the `suspects`, so that no single peer gets the blame for all. */
+  #peerAlarm(suspects: readonly NodeId[], index: number, what: string): IntegrityAlarm {
+    const { identity: { id }, marks, protocols } = this.#parts;
     return {
       problem: "replicasDiffer",
-      node,
+      node: suspects.includes(id) ? id : suspects[0],
       what,
       code: "ReplicasDiffer",
       advice: replicaAdvice(protocols()),

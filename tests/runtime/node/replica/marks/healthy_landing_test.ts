@@ -1,5 +1,5 @@
 // Marks must not harm a healthy node. `simulation_landing_test.ts` combines more situations at random.
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import * as raft from "../../../../../effects/mod.ts";
 import { loadMetadata, saveMetadata } from "../../../../../effects/runtime/node/state/metadata.ts";
 import { right } from "../../../../support/either.ts";
@@ -98,7 +98,8 @@ Deno.test("the half-applied command of an apply that throws leaves no mark", asy
   await using service = await Service.started(fragile(false), STRICT, 1);
   await service.write(3);
   await service.wait(service.node(1).propose("bad"));
-  assertEquals((await service.wait(service.node(1).stopped)).type, "StateMachineFailed");
+  const reason = JSON.stringify(await service.wait(service.node(1).stopped));
+  assertMatch(reason, /StateMachineFailed.*A bug\. Fix `apply`.*readHistory.*If no fix is possible.*skipEntries/);
   await service.settle();
   await service.start(1, fragile(true), STRICT);
   assertEquals([(await service.state(1)).rows.bad, service.alarms], ["done", []]);

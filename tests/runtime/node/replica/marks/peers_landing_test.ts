@@ -41,8 +41,9 @@ Deno.test("a mistake that shows in replies and states is logged once by each nod
   for (const id of IDS) await service.start(id, machine);
   await service.write(40, { gapMs: 2_000 });
   assertEquals(service.errors.map(({ id }) => id).sort(), IDS);
+  for (const { id, message } of service.errors) assertMatch(message, new RegExp(`^Integrity problem on node ${id}:`));
   const text = statusText(service);
-  assertEquals([text.match(/is not the same/g)?.length, text.match(/readHistory/g)?.length], [1, 1], text);
+  assertEquals([text.match(/at index \d+, the/g)?.length, text.match(/readHistory/g)?.length], [1, 1], text);
   assertNotMatch(text + service.errors[0].message, /RAFT/);
 });
 

@@ -1,5 +1,5 @@
 // Runs the manual's recipes about changed machines, retries and digests, step by step.
-import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import * as raft from "../../../../../effects/mod.ts";
 import { memoryHostStorage, startHost } from "../../../../../effects/host/mod.ts";
 import { readExamples } from "../../../../examples/manual.ts";
@@ -33,6 +33,7 @@ Deno.test("undo: the old code gets the new appVersion once every member has had 
   for (const id of IDS) await service.start(id, fee(3), { appVersion: 2 });
   await service.settle();
   assertEquals([service.alarmed, service.node(1).status().appVersion], [IDS, 2]);
+  await assertRejects(() => service.start(1, fee(2), { appVersion: 1 }), Error, "give the old code `appVersion: 2`");
   for (const id of IDS) await service.start(id, fee(2), { ...STRICT, appVersion: 2 });
   assertEquals(await service.state(1), before);
   await assertHealthy(service);

@@ -71,6 +71,6 @@ Deno.test("simulate compares marks, and fails a machine only if its states diffe
       () => simulate({ machine: machineWith(mistake), command }, options),
       SimulationFailure,
     );
-    assertMatch(failure.message, /another state than before|the state is not the same/, mistake);
+    assertMatch(failure.message, /another state than before|the state is (different|not the same)/, mistake);
   }
 });
