@@ -48,6 +48,8 @@ export interface MemberProgress extends RoomReport {
   readonly offered: number;
   /** Whether it has connected since its report. It may have restarted on another volume. */
   readonly isReportDue: boolean;
+  /** Whether it has reported in this term that it lags only because it is applying entries. 0.14.0 never does. */
+  readonly isApplying: boolean;
 }
 
 export interface LeaderProgress extends Sizes {
@@ -61,11 +63,11 @@ export interface LeaderProgress extends Sizes {
  * no entries after a failed one, so only its applied index proves that it can serve a quorum.
  */
 export function isStranded(member: MemberProgress, leader: LeaderProgress): boolean {
-  const { applied, firstApplied, isReportDue, match, offered, waitsForRoom } = member;
+  const { applied, firstApplied, isApplying, isReportDue, match, offered, waitsForRoom } = member;
   // Under load, a healthy member's report may be older than the last compaction.
   const needsSnapshot = applied < offered || (applied < leader.compacted && (match < leader.compacted || waitsForRoom));
   if (needsSnapshot) return isReportDue || isTight(member, leader);
-  const mayLoadEarlierSnapshot = applied < leader.inherited && applied <= firstApplied;
+  const mayLoadEarlierSnapshot = !isApplying && applied < leader.inherited && applied <= firstApplied;
   return mayLoadEarlierSnapshot && isTight(member, leader);
 }
 

@@ -260,6 +260,7 @@ export class Inbound implements WatchingHandler {
       work: this.#parts.leadership.work,
       job: this.#parts.job.report(),
       sinceBlockMs: this.#parts.probes.sinceBlockMs(),
+      ...node.log.snapshot.index <= applier.index && applier.index < node.commit && { isApplying: true },
     };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
     // counts as stable before it is durable, and a crash would then look like a rollback.

@@ -23,7 +23,7 @@ Deno.test("the pause between offers doubles, up to a second per megabyte, betwee
 });
 
 Deno.test("a member is stranded only if it has yet to load a snapshot, and may have no room for it", () => {
-  const flags = { isReportDue: false, waitsForRoom: false };
+  const flags = { isApplying: false, isReportDue: false, waitsForRoom: false };
   const member = { ...flags, applied: 9, firstApplied: 9, match: 9, offered: 0, space: volume(5_000) };
   const leader = { compacted: 10, inherited: 5, snapshotBytes: 2_000, stateBytes: 2_000 };
   const rows: readonly (readonly [changes: Partial<MemberProgress & LeaderProgress>, isStranded: boolean])[] = [
@@ -35,6 +35,8 @@ Deno.test("a member is stranded only if it has yet to load a snapshot, and may h
     [{ match: 12, compacted: 0, inherited: 12 }, true],
     [{ match: 12, compacted: 0, inherited: 12, firstApplied: 8 }, false],
     [{ match: 12, compacted: 0, inherited: 12, space: volume(9_000) }, false],
+    [{ match: 12, compacted: 0, inherited: 12, isApplying: true }, false],
+    [{ isApplying: true }, true],
     [{ space: volume(6_399) }, true],
     [{ space: volume(6_400) }, false],
     [{ space: volume(6_400), stateBytes: 4_000 }, true],

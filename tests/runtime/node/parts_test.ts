@@ -167,6 +167,9 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
   roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: { ...report, links, hasLeaderWork: true } }));
   const blocked = { ...report, links, hasLeaderWork: false, sinceBlockMs: 0 };
   roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: blocked }));
+  for (const earlier of [blocked, { ...report, links, hasLeaderWork: false }]) {
+    roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: { ...earlier, isApplying: true } }));
+  }
   roundTrips("SpeedTest", E.right(5_000));
   roundTrips("Date", E.right({ date: 3, durableIndex: 2 }));
   roundTrips("Propose", E.right({ index: 3, term: 2 }));

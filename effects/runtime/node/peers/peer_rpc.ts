@@ -515,7 +515,12 @@ export interface ProbeReport extends Report {
   readonly job?: JobReport;
   /** The time since the node last blocked, if it has a long timeout. It is sent and skipped like `job`. */
   readonly sinceBlockMs?: number;
+  /** Set if the node has committed entries to apply, and no snapshot to load. It is sent and skipped like `job`. */
+  readonly isApplying?: true;
 }
+
+/** Stands for an absent `sinceBlockMs` if another field follows. To earlier releases, it means that no block was recent. */
+const NEVER_BLOCKED = Number.MAX_SAFE_INTEGER;
 
 /** Indexed by wire code. */
 const STALLS = [null, "disk", "stateMachine"] as const;
@@ -538,9 +543,10 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
   }
   writer.u8(Number(report.hasLeaderWork === true));
   writeOption(writer, O.fromNullable(report.work), writeWork);
-  const { job, sinceBlockMs } = report;
+  const { isApplying, job, sinceBlockMs = isApplying && NEVER_BLOCKED } = report;
   if (job !== undefined || sinceBlockMs !== undefined) writer.string(JSON.stringify(job ?? null));
   if (sinceBlockMs !== undefined) writer.varint(Math.round(sinceBlockMs));
+  if (isApplying) writer.u8(1);
 }
 
 function eligibilityOf(code: number): Pick<ProbeReport, "isEligible" | "waitsForRoom"> {
@@ -560,7 +566,8 @@ function readProbeReport(reader: Reader): ProbeReport {
   const linked = links !== null && { links, hasLeaderWork: reader.u8() === 1 };
   const work = reader.rest > 0 ? O.toUndefined(readOption(reader, readWork)) : undefined;
   const job = reader.rest > 0 ? readJobReport(reader) : undefined;
-  const blocked = reader.rest > 0 && { sinceBlockMs: reader.varint() };
+  const sinceBlockMs = reader.rest > 0 ? reader.varint() : NEVER_BLOCKED;
+  const isApplying = reader.rest > 0 && reader.u8() === 1;
   reader.remaining(); // later releases may append fields
   return {
     ...report,
@@ -568,7 +575,8 @@ function readProbeReport(reader: Reader): ProbeReport {
     ...linked,
     ...work && { work },
     ...job && { job },
-    ...blocked,
+    ...sinceBlockMs !== NEVER_BLOCKED && { sinceBlockMs },
+    ...isApplying && { isApplying },
   };
 }
 

@@ -96,6 +96,7 @@ export class SnapshotOffers {
       ...this.#roomOf(id),
       applied: probes.lastReportOf(id)?.applied ?? 0,
       firstApplied: firstApplied.get(id) ?? Infinity,
+      isApplying: firstApplied.has(id) && probes.lastReportOf(id)?.isApplying === true,
       match: node.own.progress[position].match,
       offered: this.#offerTo(id)?.message.snapshot.index ?? 0,
       isReportDue: probes.reportOf(id) === undefined && cluster.speaks(id, PROBES_SINCE_MINOR),
@@ -112,7 +113,8 @@ export class SnapshotOffers {
       const sizes = sizesFromSnapshot(this.offeredBytes);
       return applier.index < (leader?.report?.applied ?? 0) && isTight({ space: disk.own, waitsForRoom: false }, sizes);
     }
-    const isBehind = (probes.lastReportOf(id)?.applied ?? 0) < (leader?.previouslyApplied ?? 0);
+    const report = probes.lastReportOf(id);
+    const isBehind = !report?.isApplying && (report?.applied ?? 0) < (leader?.previouslyApplied ?? 0);
     return isBehind && isTight(this.#roomOf(id), this.#sizes);
   }
 

@@ -1,5 +1,6 @@
 // A membership change waits for a tight voter's load only if its quorum needs that voter, whichever node is asked.
 import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
+import { wait } from "../../../../effects/runtime/clock/clock.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { left, right } from "../../../support/either.ts";
 import { landingTest } from "../../../support/tiers.ts";
@@ -74,3 +75,29 @@ landingTest("adding a tight voter times out, and is not rejected, because its pr
   await cluster.clock.advance(15_000);
   assertEquals(leader.reducer!.configuration.voters, [leader.id, 3]);
 });
+
+for (const store of ["unsized", "own"] as const) {
+  landingTest(`a tight voter with an ${store} state counts at once if it is only busy applying entries`, async () => {
+    const cluster = new Cluster(3, 1);
+    const world = { cluster, random: seededRandom(1), layout: LAYOUT, diskChanged() {}, stepped() {} };
+    const members = [1, 2, 3].map((id) => new Member(id, store, world));
+    for (const member of members) await member.start();
+    await cluster.clock.advance(8_000);
+    const leader = members.find(({ reducer }) => reducer!.role === "leader")!;
+    const [successor, busy] = members.filter((member) => member !== leader);
+    right(await cluster.waitFor(leader.node!.propose(1)));
+    busy.disk.resize(busy.disk.used() + 800 * KIB);
+    await cluster.clock.advance(3_000);
+
+    const apply = busy.machine!.apply.bind(busy.machine);
+    Object.assign(busy.machine!, {
+      apply: (batch: Parameters<typeof apply>[0]) => wait(8_000, cluster.clock).then(() => apply(batch)),
+    });
+    right(await cluster.waitFor(leader.node!.propose(1)));
+    right(await cluster.waitFor(leader.node!.transferLeadership(successor.id)));
+    await leader.stop();
+    right(await cluster.waitFor(successor.node!.changeMembers({ remove: [leader.id] })));
+    assertEquals(busy.value, 1);
+    await cluster.close();
+  });
+}
