@@ -72,6 +72,10 @@ export async function serviceCluster(edit = (server: string): string => server) 
     get: async (id: number, lot: number) => JSON.parse(await retry(clients[id - 1], `/lot?lot=${lot}`)),
     post: async (id: number, path: string, key = path) =>
       JSON.parse(await retry(clients[id - 1], path, { method: "POST", headers: { "idempotency-key": key } })),
+    statusOf(id: number) {
+      const token = Deno.readTextFileSync(`${cwd}/secrets/token`).trim();
+      return retry(monitors[id - 1], "/status", { headers: { authorization: `Bearer ${token}` } });
+    },
     raftfold: (line: string) =>
       succeed(cwd, Deno.execPath(), "run", "-A", CONFIG, pathOf("effects/cli.ts"), ...line.split(" ")),
   };

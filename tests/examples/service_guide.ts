@@ -6,7 +6,7 @@ import { tempDirectory } from "../support/directory.ts";
 export function saveServiceGuide(edit = (server: string): string => server): string {
   const blocksOf = (heading: string) => codeBlocksOf("docs/guides/service.md", heading);
   const [[auction], [test], [server, follow]] = ["Write the machine", "Test it", "Serve it"].map(blocksOf);
-  const [incident] = blocksOf("Turn an alarm into a test");
+  const [incident, repairRoutes] = blocksOf("Turn an alarm into a test");
   const [auction2, release, upgrade] = blocksOf("Change the machine");
   const [auction3, deliver] = blocksOf("Expire lots");
   const serverOf = (version: number, afterStart: string): string =>
@@ -22,6 +22,7 @@ export function saveServiceGuide(edit = (server: string): string => server): str
     incident_test: incident,
     release_test: release,
     server: edit(server),
+    repairing_server: edit(server.replace("    default:", `${repairRoutes}$&`)),
     server2: edit(serverOf(2, upgrade)),
     server3: edit(serverOf(3, deliver).replace("import { auction,", "$& deliverSales,")),
   };

@@ -5,7 +5,7 @@ import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
 import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
-import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
+import { bundleForNode, CONFIG, hasNode, IDS, retry, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
 
 const bidOn = (lot: number, amount: unknown): string => `/bid?lot=${lot}&bidder=ann&amount=${amount}`;
@@ -95,8 +95,8 @@ landingTest(
   },
 );
 
-landingTest("the service guide's mistake raises an alarm, fails its test, and passes after the fix", async () => {
-  const { cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
+landingTest("the service guide's mistake raises an alarm, fails its test, and is repaired", async () => {
+  const { clients, cwd, get, launch, logs, post, start, statusOf, stop } = await serviceCluster((server) =>
     server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the wait for the alarm
   );
   const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);
@@ -120,8 +120,24 @@ landingTest("the service guide's mistake raises an alarm, fails its test, and pa
 
   Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
   await runTests(cwd, "incident_test.ts", 0);
-  assertEquals(await get(2, 0), null);
-  await Promise.all([2, 3].map(stop));
+  // The repair takes six more restarts.
+  if (!runsReleaseTests) return void await Promise.all([2, 3].map(stop));
+  for (const id of IDS) {
+    if (id > 1) await stop(id);
+    await start(id, "repairing_server.ts", { STRICT_REPLAY: "off" });
+  }
+  await post(1, "/compact");
+  for (const id of [2, 3]) {
+    await retry(clients[id - 1], "/repair?from=1", { method: "POST" });
+    await waitFor(`the repair of node ${id}`, async () => {
+      const status = JSON.parse(await statusOf(id));
+      return status.id === id && status.integrity?.problem !== "stateCorrupt";
+    });
+  }
+  for (const id of IDS) await stop(id).then(() => start(id, "server.ts"));
+  const lot = await post(1, "/open?seconds=600", "open 1");
+  for (const id of IDS) assertEquals([await get(id, lot), hasAlarm(id)], [await get(1, lot), false]);
+  await Promise.all(IDS.map(stop));
 });
 
 // nginx has no `--version`, which `find` needs.
@@ -141,14 +157,14 @@ testsIf(hasNginx, RELEASE)("the service guide's changes pass nginx, and resume a
     http { ${temporary.join(" ")} access_log ${cwd}/access.log;
       server { listen ${proxy}; location / { proxy_pass http://127.0.0.1:${clients[0]}; } } }`,
   );
-  spawnProcess("nginx", ["-p", cwd, "-e", `${cwd}/error.log`, "-c", `${cwd}/nginx.conf`]);
+  const nginx = spawnProcess("nginx", ["-p", cwd, "-e", `${cwd}/error.log`, "-c", `${cwd}/nginx.conf`]);
   Deno.writeTextFileSync(
     `${cwd}/browser.ts`,
     `import { follow } from "./follow.ts";
     follow("http://${proxy}/changes?lot=${lot}", (lot) => Deno.writeTextFileSync("shown", JSON.stringify(lot)));`,
   );
   Deno.writeTextFileSync(`${cwd}/shown`, "");
-  spawnProcess(Deno.execPath(), ["run", "-A", CONFIG, "browser.ts"], { cwd });
+  const browser = spawnProcess(Deno.execPath(), ["run", "-A", CONFIG, "browser.ts"], { cwd });
   const until = (file: string, text: string) =>
     waitFor(`${text} in ${file}`, () => Deno.readTextFileSync(`${cwd}/${file}`).includes(text));
   await until("shown", '"amount":0');
@@ -159,6 +175,8 @@ testsIf(hasNginx, RELEASE)("the service guide's changes pass nginx, and resume a
   await post(2, bidOn(lot, 6));
   await start(1, "server.ts");
   await until("shown", '"amount":6');
+  for (const child of [browser, nginx]) child.kill("SIGKILL");
+  await Promise.all([browser.status, nginx.status]);
   await Promise.all(IDS.map(stop));
 });
 

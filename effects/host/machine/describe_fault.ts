@@ -39,10 +39,23 @@ export function errorOf(given: Given, fault: Fault): Error {
   const lines = [
     `The machine fails ${describePlace(given, fault)}:`,
     `  ${describeMismatch(fault)}`,
+    ...mayLackTime(given, fault) ? [WITH_TIME_ADVICE] : [],
     `Likely cause: ${describeCause(given, fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
     ...describeOtherCauses(given, fault),
   ];
   return new Error(lines.join("\n"), what.type === "differs" ? {} : { cause: what.error });
+}
+
+const WITH_TIME_ADVICE = "This check has no withTime, so apply got no time. If the node has that option, " +
+  "pass the same function to checkMachine, and ignore the rest of this error.";
+
+function mayLackTime(given: Given, { cause, position }: Fault): boolean {
+  const isOfNode = given.history.commands[0]?.time !== undefined;
+  return cause.type === "stop" && isOfNode && given.prepare === undefined && reachesApply(given, position);
+}
+
+function reachesApply(given: Given, position: number): boolean {
+  return position > 0 && E.isRight(decodedAt(given, position));
 }
 
 /** The warning about a comparison that the previous machine has ended. */
@@ -71,16 +84,13 @@ function shortened(reason: string): string {
 
 /** What makes a correct `apply` fail in ways that point elsewhere. */
 function describeOtherCauses(given: Given, { cause, position }: Fault): readonly string[] {
-  const { history: { commands, start }, prepare } = given;
   const change = position === 0 ? null : changeByCodec(given, position);
-  const mayLackInput = cause.type === "stop" && position > 0 && E.isRight(decodedAt(given, position));
+  const mayLackField = cause.type === "stop" && given.history.start !== null && reachesApply(given, position);
   const lines = [
     change !== null &&
     `The commandCodec also changes command${change.path} from ${change.expected} to ${change.actual}, which may be the cause.`,
-    mayLackInput && prepare === undefined && commands[0].time !== undefined &&
-    "If the node has the option withTime, pass the same function to checkMachine.",
-    mayLackInput && start !== null &&
-    `The snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`,
+    mayLackField &&
+    `If this machine is a new release, the snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`,
   ];
   return lines.filter((line) => line !== false);
 }
@@ -189,7 +199,7 @@ function describeThrow(given: Given, position: number, error: unknown): string {
       `that replays it. ${KEEP_DECODING} If no command can be decoded, the log may be that of another machine.`;
   }
   return "apply does not handle this command, which would stop every node. If the recorded release has thrown too, " +
-    "reject the command in the reply. If that release has applied it, this one must do the same.";
+    "handle the command, or reject it in the reply. If that release has applied it, this one must do the same.";
 }
 
 function describeChange(given: Given, previous: Given["machine"], { position, what }: Fault): string {

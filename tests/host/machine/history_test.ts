@@ -64,7 +64,11 @@ const VERDICTS: Readonly<Record<string, readonly [Machine, options: object, verd
   "a random number": [faultyAt(3, () => Math.random()), {}, /^fails.*entry 106, .*state\.k3 .*apply uses Math\.random/],
   "a clock": [faultyAt(3, () => Date.now()), { withTime }, /^fails.*entry 106, .*time: 8000\}.*state\.k3 .*Date\.now/],
   "a throw": [faultyAt(3, crash), { withTime }, /^fails.*entry 106, .*SyntaxError.*If that release has applied it/],
-  "a forgotten withTime": [storing((one) => timeOf(one) + 1), {}, /^fails.*entry 100.*NaN.*pass the same function/],
+  "a forgotten withTime": [
+    storing((one) => timeOf(one) + 1),
+    {},
+    /^fails.*entry 100.*NaN.*pass the same function.*Likely cause/,
+  ],
   "a clock in withTime": [
     storing(timeOf),
     { withTime: (command: Command) => withTime(command, Date.now()) },
