@@ -4,12 +4,17 @@ export const FAILING_TEST: string = "To get a failing test of a machine of `stat
   "directory, and call `checkMachine(machine, { history: await readHistory(copy), withTime })`. Omit `withTime` if the " +
   "machine has none, and pass the old machine as `previous` if it has changed.";
 
+const OTHER_CAUSES =
+  "If that test passes, look for a `query` that changes the state, such as by `sort`, or for a changed " +
+  "`sessions` option.";
+
 const UNDO = "To undo a change, start the old code before the node takes a snapshot or a backup, with the new " +
   "`appVersion` if every member has had it.";
 
 /** For a node whose replay has given another state than before. */
 export const REPLAY_ADVICE: string = [
   FAILING_TEST,
+  OTHER_CAUSES,
   UNDO,
   "To accept it, start without `strictReplay`, call `compact()`, and restart.",
   "If `apply` is not deterministic, no code can reproduce this history: deploy the fix without `strictReplay`, call " +
@@ -25,6 +30,7 @@ export function replicaAdvice(protocols: readonly string[]): string {
   }
   return [
     FAILING_TEST,
+    OTHER_CAUSES,
     "Then deploy the old code or a fix, without `strictReplay`. If the nodes still differ, call `compact()` at the one " +
     "whose state you keep and `repairFrom(id)` at the others. Restart them, and set the option again if you use it.",
     "See docs/reference/integrity.md#nondeterministic-history.",

@@ -19,7 +19,7 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: ApplyProgress;
   readonly disk: DiskWatch;
-  readonly marks: Pick<Marks, "isInDoubt">;
+  readonly marks: Pick<Marks, "difference" | "isInDoubt">;
   readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
 }
@@ -29,6 +29,9 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
  * while a snapshot would make a changed history permanent (`marks.ts`).
  */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
+
+const CHANGE_IS_PERMANENT = "The log has reached its limit, so a snapshot stores the state of the changed replay. " +
+  "The old code can no longer undo the change on this node";
 
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
@@ -73,7 +76,9 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (hasSlack && this.#parts.marks.isInDoubt) return;
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
-    if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
+    if (!snapshots.isReady) return;
+    if (this.#parts.marks.difference !== null) this.#parts.logger.log("warn", CHANGE_IS_PERMANENT);
+    this.compact().catch((error) => snapshots.failed(error));
   }
 
   /**

@@ -8,6 +8,8 @@ import type { Divergence } from "./replica_check.ts";
 
 const CHANGED_RULE = "what a logged command does, or the initial state";
 const NONDETERMINISTIC = "`apply` is not deterministic, and may use a clock or a random number";
+const ROLLBACK =
+  "This node has already applied entries with the newer code, so to finish the rollback, accept this state";
 
 /** `appVersion` is that of the running code. */
 export function describeReplay({ first, mark, matchedAt }: Differs, appVersion: number): string {
@@ -19,6 +21,7 @@ export function describeReplay({ first, mark, matchedAt }: Differs, appVersion: 
     `replaying entries ${first} to ${mark.index} gave another state than before the restart`,
     ...lastMatch(matchedAt),
     cause,
+    ...appVersion < mark.appVersion ? [ROLLBACK] : [],
     ...mark.kind === "digest" ? ["A changed `digest` causes this alarm too"] : [],
   ].join(". ");
 }

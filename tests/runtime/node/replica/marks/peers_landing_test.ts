@@ -4,7 +4,7 @@ import * as raft from "../../../../../effects/mod.ts";
 import { summarize } from "../../../../../effects/runtime/status/summarize.ts";
 import { right } from "../../../../support/either.ts";
 import { servedReport } from "../../../diagnosis/faulty_cluster.ts";
-import { fee, IDS, type Machine, Service, storing } from "./service.ts";
+import { fee, IDS, type Machine, Service, type State, storing } from "./service.ts";
 
 function statusText(service: Service): string {
   const reports = [...service.nodes.values()].map((node) => servedReport(node));
@@ -77,6 +77,18 @@ Deno.test("a new member that replays the log with other code is noticed", async 
   await service.close(4);
   await service.settle();
   assertEquals(service.alarmed, []);
+});
+
+Deno.test("the alarm names a query that changes the state as a possible cause", async () => {
+  await using service = new Service();
+  const query = (state: State) => Object.assign(state, { count: 1 });
+  for (const id of IDS) {
+    await service.start(id, fee(2), { stateMachine: raft.stateMachineOf(fee(2), { query }) as never });
+  }
+  await service.state(1);
+  await service.write(1);
+  await service.settle();
+  assertMatch(service.alarms[0].message, /node 1: .*a `query` that changes the state/);
 });
 
 Deno.test("a Date that differs is noticed, although no snapshot can hold it", async () => {

@@ -96,6 +96,18 @@ for (const keepsServedValues of [false, true]) {
   });
 }
 
+Deno.test("session limits can change after a snapshot on every node, and change the history without one", async () => {
+  for (const compacts of [false, true]) {
+    await using service = await Service.started(fee(2), { sessions: { max: 2 } });
+    for (const n of [1, 2, 3]) await service.wait(service.node(1).propose(n, { idempotencyKey: `${n}` }));
+    await service.settle();
+    for (const node of compacts ? service.nodes.values() : []) await service.wait(node.compact());
+    for (const id of IDS) await service.close(id);
+    for (const id of IDS) await service.start(id, fee(2), { sessions: { max: 100 } });
+    assertEquals([Object.keys((await service.state(1)).rows).length, service.alarmed], compacts ? [2, []] : [3, IDS]);
+  }
+});
+
 // Release 2 counts commands from its switch on. Release 3 has dropped the behavior from before the switch.
 const SECOND: Machine = {
   initial: { rows: {} },

@@ -47,6 +47,15 @@ Deno.test("the alarm leaves both causes open if appVersion is the same", async (
   assertMatch(service.alarms[0].message, /still 0\. If the code is new.*If not, `apply` is not deterministic/);
 });
 
+Deno.test("old code that replays what newer code has applied is told to accept the state", async () => {
+  await using service = await Service.started(fee(2), { appVersion: 1 });
+  await service.start(1, fee(3), { appVersion: 2 });
+  await service.write(3);
+  await service.start(1, fee(2), { appVersion: 1 });
+  await service.state(1);
+  assertMatch(service.node(1).status().integrity?.message ?? "", /from 2 to 1.*to finish the rollback, accept/);
+});
+
 Deno.test("a changed node keeps its marks through restarts, and the old code ends the alarm", async () => {
   await using service = await Service.started(fee(2), {}, 1);
   await service.write(3);
@@ -63,11 +72,14 @@ Deno.test("a changed node keeps its marks through restarts, and the old code end
 Deno.test("a changed node postpones snapshots only within the slack", async () => {
   await using service = await Service.started(fee(2), {}, 1);
   await service.write(3);
-  const node = await service.start(1, fee(3), { compaction: { entries: 5 } });
+  const lines: string[] = [];
+  const logger = raft.textLogger((line) => lines.push(line), { level: "warn" });
+  const node = await service.start(1, fee(3), { compaction: { entries: 5 }, logger });
   await service.write(35);
   assertEquals(node.status().snapshot, 0);
   await service.write(15, { gapMs: 10 });
   assertGreater(node.status().snapshot, 0);
+  assertEquals(lines.filter((line) => line.includes("can no longer undo")).length, 1);
 });
 
 Deno.test("a changed node still takes a backup, and a snapshot that frees its disk", async () => {
