@@ -26,4 +26,20 @@ export const REPORTS: readonly Mutant[] = [
     replace: "",
     ...caughtBy("parallel tests do not pass if", "examples_landing_test.ts"),
   },
+  {
+    name: "report-loses-withheld-probes",
+    description: "A repeated append that a node has withheld counts as lost by the network.",
+    file: "effects/replay/timeline/withheld.ts",
+    find: "return term === message.term && prev === message.prev.index;",
+    replace: "return false;",
+    ...caughtBy("startNode: a lossless network"),
+  },
+  {
+    name: "report-ignores-its-shell",
+    description: "A log does not name its shell, so a size limit of the network is blamed on the leader.",
+    file: "effects/replay/message_log/formats/native/log_writer.ts",
+    find: "...first, host: shellOf(node),",
+    replace: "...first,",
+    ...caughtBy("startHost: a network that drops"),
+  },
 ];
