@@ -20,7 +20,11 @@ export interface KnownElsewhere {
   readonly incidents: readonly string[];
   /** Findings that the recordings do not show. */
   readonly findings?: readonly Finding[];
-  /** The nodes' alarms about their replicas, which may have no time. */
+  /**
+   * The nodes' alarms about their replicas, which may have no time.
+   *
+   * @ignore
+   */
   readonly alarms?: readonly ReplicaAlarm[];
   /** Returns extra lines for the finding at this index. */
   readonly of: (finding: number) => readonly string[];

@@ -1,6 +1,7 @@
 // Recognizes a node's alarm that replicas differ. No recording shows that, because the reducer never sees the state machine.
 import type { AlertCode, Finding } from "../../runtime/findings/finding.ts";
 
+/** @ignore */
 export interface ReplicaAlarm {
   /** The sentence to print. */
   readonly text: string;
