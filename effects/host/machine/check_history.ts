@@ -26,7 +26,13 @@ export function checkHistory(given: Given, previous: Given["machine"] | undefine
   // A machine that is not deterministic also differs from its previous release, so that cause precedes a changed rule.
   const throwsByChance = E.isLeft(own) && own.left.what.type === "throws" && own.left.what.isAlone;
   if (fault?.what.type === "throws" && !throwsByChance) throw errorOf(given, fault);
-  if (E.isLeft(own)) throw errorOf(given, own.left);
+  if (E.isLeft(own)) {
+    // A recorded snapshot shows a changed rule too, but the comparison knows the command.
+    const isOfChange = own.left.cause.type === "recorded" && own.left.cause.rival === undefined;
+    const isExplained = isOfChange && previous !== undefined && fault !== null &&
+      faultOfPrevious({ ...given, machine: previous }, fault) === null;
+    throw errorOf(given, isExplained ? fault : own.left);
+  }
   const warn = (warning: string): Passed => ({ ...own.right, warnings: [...own.right.warnings, warning] });
   if (previous === undefined || fault === null) return end === null ? own.right : warn(describeEnd(given, end));
   const deployed = { ...given, machine: previous };

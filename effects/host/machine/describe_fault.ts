@@ -162,7 +162,8 @@ function describeCause(given: Given, fault: Fault): string {
         return 'a snapshot loses the null prototype, so keys such as "constructor" seem to exist afterwards. Use a Map with a stateCodec, or a plain object with Object.hasOwn.';
       }
       return "a snapshot loses or changes something, so a node that restarts or catches up differs from the others. " +
-        "The stateCodec must restore every field with its type. A snapshot also makes two objects of one that is in " +
+        (given.machine.stateCodec === undefined ? "" : "The stateCodec must restore every field with its type. ") +
+        "A snapshot makes two objects of one that is in " +
         "two places, may change the order of keys, and as JSON drops undefined fields and the sign of zero.";
     case "stop":
       return what.type === "throws"
@@ -179,7 +180,7 @@ function describeCause(given: Given, fault: Fault): string {
       return cause.rival === undefined
         ? "initial, a codec or apply has changed since the log was recorded, for example by a new default. Or apply " +
           "used something other than the state and the command. Old and new nodes would differ. " +
-          `The option previous finds the command. ${RELEASE_ADVICE}`
+          `With the recorded release as previous, the error names a changed command. ${RELEASE_ADVICE}`
         : `the recorded replicas had diverged, because the snapshots of nodes ${cause.snapshot.node} and ${cause.rival.node} differ. ` +
           "They ran different code, or an apply that used something other than the state and the command.";
   }

@@ -76,6 +76,9 @@ export function checkMachine(
 ): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
   const machine = untyped as Given["machine"];
   if (typeof machine?.apply !== "function") refuse("The machine", "an object with initial and apply", machine);
+  if (!("initial" in untyped) && "endsBatch" in untyped) {
+    throw new TypeError("Pass the machine with initial and apply, and not the result of stateMachineOf.");
+  }
   const { commands, history: stored, log, previous, view, withTime } = checkOptions(options);
   const replica = startReplica(machine);
   const histories = log === undefined

@@ -14,6 +14,8 @@ import { openReadOnly } from "./read_only.ts";
 export interface Location {
   readonly type: "directory" | "backup";
   readonly path: string;
+  /** Another storage inside that directory, which may be a newer copy. */
+  readonly nested?: string;
 }
 
 const WHAT_TO_PASS = "Pass the directory of one node's fileStorage, or a backup, from a service on stateMachineOf.";
@@ -27,7 +29,7 @@ const MAX_LISTED_NAMES = 3;
 export function locate(path: string): Location {
   const stats = fs.statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw unreadable(path, "it does not exist.");
-  if (stats.isDirectory()) return { type: "directory", path: locateStorage(path) };
+  if (stats.isDirectory()) return locateStorage(path);
   if (!stats.isFile()) throw unreadable(path, "it is neither a file nor a directory.");
   const kind = kindOfFile(path);
   if (kind === "snapshot") return { type: "backup", path };
@@ -38,18 +40,21 @@ export function unreadable(path: string, found: string): BadInput {
   return new BadInput(`Cannot read a history from ${path}: ${found} ${WHAT_TO_PASS}`);
 }
 
-function locateStorage(path: string): string {
+function locateStorage(path: string): Location {
   const names = fs.readdirSync(path).sort();
   if (names.some(isStorageFile)) {
     if (basename(path) === "raft" && hasKvStore(join(path, "..", "kv"))) throw unreadable(path, OF_RAFTKV);
-    return path;
+    return { type: "directory", path, nested: childrenOf(path).find(isStorage) };
   }
   if (hasKvStore(path) || hasKvStore(join(path, "kv"))) throw unreadable(path, OF_RAFTKV);
   const children = childrenOf(path);
   const storages = children.filter(isStorage);
-  if (storages.length === 1) return storages[0];
-  const candidates = storages.length > 0 ? storages : children.filter((child) => childrenOf(child).some(isStorage));
-  if (candidates.length > 0) throw unreadable(path, `it has nodes' data further down, in ${listSome(candidates)}.`);
+  // Repeating `cp -r data/1 copy` puts the second copy into the first, where it must not be overlooked.
+  const all = [...storages, ...children.flatMap(childrenOf).filter(isStorage)];
+  if (storages.length === 1 && all.length === 1) return { type: "directory", path: storages[0] };
+  if (all.length > 0) {
+    throw unreadable(path, `it has ${all.length > 1 ? "several logs" : "a log"} further down, in ${listSome(all)}.`);
+  }
   if (names.length === 0) throw unreadable(path, "the directory is empty.");
   // Each node records into a directory of its own.
   const files = describeFiles(children) ?? describeFiles(children.flatMap((child) => childrenOf(child).slice(0, 1)));

@@ -110,12 +110,13 @@ function checkArguments(path: string | URL, settings: Settings): string {
   if (!Array.isArray(skipEntries) || !skipEntries.every(Number.isSafeInteger)) {
     refuse("skipEntries", "an array of indexes", skipEntries);
   }
-  return typeof path === "string" ? path : fileURLToPath(path);
+  return typeof path === "string" && !path.startsWith("file://") ? path : fileURLToPath(path);
 }
 
 async function readSource(given: string): Promise<Source> {
   try {
-    const { path, type } = locate(given);
+    const { nested, path, type } = locate(given);
+    if (nested !== undefined) console.warn(`raftfold: readHistory reads ${path}, and not the other log in ${nested}.`);
     return await (type === "backup" ? readBackup(path) : readDirectory(path));
   } catch (error) {
     if (error instanceof BadInput) throw error;

@@ -1,7 +1,7 @@
 // `checkMachine` with the options `history`, `withTime` and `previous`.
 import { assertEquals, assertLess, assertMatch, assertThrows } from "@std/assert";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
-import type { NodeHistory } from "../../../mod.ts";
+import { type NodeHistory, stateMachineOf } from "../../../mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { captureWarnings } from "../sole_host.ts";
 import { type Command, commandsOf, inPlace, jsonOf, type Machine, storing } from "./machines.ts";
@@ -196,6 +196,8 @@ Deno.test("checkMachine refuses a history that it cannot use", () => {
   for (const [options, message] of refusals) {
     assertThrows(() => checkMachine(numbers, options as { history: NodeHistory }), TypeError, message);
   }
+  const adapted: unknown = stateMachineOf(numbers);
+  assertThrows(() => checkMachine(adapted as Machine, { history }), TypeError, "not the result of stateMachineOf");
 });
 
 /** Too large to compare after every command. */

@@ -39,6 +39,16 @@ Deno.test("for a new field, checkMachine advises the switch and not a view", asy
   assertMatch(verdictOf(second(), { log: await record() }), /^fails(?!.*view).*state\.seen.*switch by a command/);
 });
 
+Deno.test("with previous, a log names the command whose state or reply has changed", async () => {
+  const log = await record();
+  const changed: Machine = { ...FIRST, apply: ({ total }, n) => [{ total: total + Math.min(n, 6) }, null] };
+  assertMatch(verdictOf(changed, { log }), /^fails.*at a command from entry 6 to entry 10/);
+  assertMatch(verdictOf(changed, { log, previous: FIRST }), /^fails.*at entry 8, 7:.*with the previous machine/);
+  const replying: Machine = { ...FIRST, apply: (state, n, index) => [FIRST.apply(state, n, index)[0], n > 8 || null] };
+  assertEquals(verdictOf(replying, { log }), "passes");
+  assertMatch(verdictOf(replying, { log, previous: FIRST }), /^fails.*at entry 10, 9:.*reply is null/);
+});
+
 Deno.test("a hidden new field fails if a start from a recorded snapshot throws or differs", async () => {
   const log = await record();
   assertMatch(

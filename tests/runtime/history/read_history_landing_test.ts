@@ -1,5 +1,6 @@
 // `readHistory`, against what real nodes have applied.
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { cpSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import * as raft from "../../../mod.ts";
@@ -103,7 +104,7 @@ Deno.test("a history has the command on which apply has thrown", async () => {
   const node = await startSole(`${directory}/log`, apply);
   for (const command of ["first", "poison"]) await node.propose(command, PATIENT);
   assertEquals((await node.stopped).type, "StateMachineFailed");
-  for (const path of [directory, `${directory}/log/`, pathToFileURL(directory)]) {
+  for (const path of [directory, `${directory}/log/`, pathToFileURL(directory), pathToFileURL(directory).href]) {
     const history = await raft.readHistory(path);
     assertEquals(commandsIn(history), ["first", "poison"]);
     const error = await assertRejects(async () => await checkMachine({ ...JOURNAL, apply }, { history, withTime }));
@@ -165,7 +166,12 @@ Deno.test("readHistory needs only permission to read, in Deno, Node and Bun", ()
 
 /** For archives of 0.6.0, the paths in them and what the error must say. */
 const OTHER_DATA: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
-  "sqlite-killed": { "": /further down, in .*1, .*3 and .*4/, "1": /RaftKV/, "1/raft": /RaftKV/, "1/kv": /RaftKV/ },
+  "sqlite-killed": {
+    "": /further down, in .*1.raft, .*3.raft and .*4.raft/,
+    "1": /RaftKV/,
+    "1/raft": /RaftKV/,
+    "1/kv": /RaftKV/,
+  },
   "memory-killed": { "1": /RaftKV/ },
   "backup": { "": /which is a backup/, "backup": /RaftKV/ },
   "job-grown": { "1": /replicate or runOnLeader/ },
@@ -189,6 +195,19 @@ Deno.test("readHistory says what it has found instead of a history, and what to 
   Deno.writeFileSync(`${directory}/copy.tgz`, Uint8Array.of(0x1f, 0x8b, 8));
   await assertRejects(() => raft.readHistory(`${directory}/copy.tgz`), raft.BadInput, "Unpack it first");
 });
+
+Deno.test("readHistory does not silently read an old copy into which a new one was copied", () =>
+  withStored("396d303d/service-adapted.tar.br", async (folder) => {
+    using warnings = captureWarnings();
+    cpSync(`${folder}/json/2`, `${folder}/copy/raft`, { recursive: true });
+    cpSync(`${folder}/json/3`, `${folder}/copy/1/raft`, { recursive: true });
+    await assertRejects(() => raft.readHistory(`${folder}/copy`), raft.BadInput, "several logs further down");
+    await raft.readHistory(`${folder}/copy/raft`);
+    assertEquals([...warnings], []);
+    cpSync(`${folder}/json/3`, `${folder}/copy/raft/raft`, { recursive: true });
+    await raft.readHistory(`${folder}/copy/raft`);
+    assertMatch(warnings.join(), /not the other log in .*raft.raft/);
+  }));
 
 Deno.test("readHistory refuses invalid arguments", async () => {
   const refusals: readonly (readonly [unknown, unknown, string])[] = [
