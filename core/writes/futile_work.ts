@@ -11,13 +11,13 @@ const SUGGESTED_SHARE = 1 / 2;
 
 /** What a node knows at a tick. */
 export interface Sample {
-  /** The indexes of the last applied entry, and of the last one in the log. applied <= last. */
+  /** The indexes of the last applied entry, and of the last one that the leader is known to have appended. applied <= last. */
   readonly applied: number;
   readonly last: number;
   /** Whether one of this node's callers has received a reply since the previous tick. */
   readonly hasReplied: boolean;
-  /** Whether one has given up since the previous tick. */
-  readonly hasGivenUp: boolean;
+  /** How many have given up since the previous tick. */
+  readonly givenUp: number;
   /** What this node's callers are waiting for, in the unit of the shell's limit: commands or bytes. */
   readonly waiting: number;
 }
@@ -43,20 +43,29 @@ interface Spell {
   readonly workTicks: number;
   /** The most entries that were still unapplied at a tick at which others had been applied. */
   readonly peakBacklog: number;
-  /** The sum of `waiting` over all ticks. */
+  /** The sums of `waiting` and `givenUp` over all ticks. */
   readonly waitingSum: number;
+  readonly givenUpSum: number;
 }
 
 export const HEALTHY: FutileWork = { type: "Healthy" };
 
-/** The next state, and if the node must warn now, the value for its limit that would end the overload. */
-type Observed = readonly [FutileWork, suggestedLimit: number | null];
+/** The values for a limit that would end the overload, in the unit of `waiting`. */
+export interface SuggestedLimits {
+  /** For a limit on what this node's callers wait for. */
+  readonly node: number;
+  /** For a limit on the leader's backlog, to which the callers of all nodes add. */
+  readonly cluster: number;
+}
+
+/** The next state, and the limits if the node must warn now. */
+type Observed = readonly [FutileWork, SuggestedLimits | null];
 
 export function observeWork(state: FutileWork, sample: Sample, electionTick: number): Observed {
   if (sample.hasReplied) return [HEALTHY, null];
   switch (state.type) {
     case "Healthy":
-      return [sample.hasGivenUp ? { type: "Suspected", applied: sample.applied } : state, null];
+      return [sample.givenUp > 0 ? { type: "Suspected", applied: sample.applied } : state, null];
     case "Suspected":
       return [sample.applied > state.applied ? beginSpell(sample) : state, null];
     case "Spell":
@@ -69,12 +78,27 @@ export function observeWork(state: FutileWork, sample: Sample, electionTick: num
 function beginSpell(first: Sample): Spell {
   const { applied } = first;
   const peakBacklog = backlogOf(first);
-  return { type: "Spell", first, applied, ticks: 0, appliedAt: 0, workTicks: 0, peakBacklog, waitingSum: 0 };
+  return {
+    type: "Spell",
+    first,
+    applied,
+    ticks: 0,
+    appliedAt: 0,
+    workTicks: 0,
+    peakBacklog,
+    waitingSum: 0,
+    givenUpSum: 0,
+  };
 }
 
 function continueSpell(before: Spell, sample: Sample, electionTick: number): Observed {
   const { first } = before;
-  const waited: Spell = { ...before, ticks: before.ticks + 1, waitingSum: before.waitingSum + sample.waiting };
+  const waited: Spell = {
+    ...before,
+    ticks: before.ticks + 1,
+    waitingSum: before.waitingSum + sample.waiting,
+    givenUpSum: before.givenUpSum + sample.givenUp,
+  };
   if (sample.applied === before.applied) return [waited, null];
   const spell: Spell = {
     ...waited,
@@ -87,18 +111,21 @@ function continueSpell(before: Spell, sample: Sample, electionTick: number): Obs
   if (sample.applied >= first.last && spell.ticks <= electionTick) return [HEALTHY, null];
   // The first sample may precede a stall or a burst, so a large backlog is not enough. It must be at its peak.
   const isGrowing = backlogOf(sample) === spell.peakBacklog && spell.peakBacklog > backlogOf(first);
-  const isLasting = spell.workTicks >= WARNING_TIMEOUTS * electionTick;
-  return isGrowing && isLasting && sample.waiting > 0 ? [{ type: "Warned" }, limitFor(spell, sample)] : [spell, null];
+  const isLasting = spell.workTicks >= WARNING_TIMEOUTS * electionTick && spell.givenUpSum > 0;
+  return isGrowing && isLasting && sample.waiting > 0 ? [{ type: "Warned" }, limitsFor(spell, sample)] : [spell, null];
 }
 
 /**
- * Each call waits for its whole timeout, so the calls that wait are proportional to the rate of calls. For example, 100 calls
- * wait on average, and the node applies 60 entries for every 100 that it appends. With 60 waiting calls, it would just keep
- * up, and the suggested limit is 30.
+ * A limit lets calls succeed if the backlog that it allows is applied within a caller's timeout.
+ *
+ * For example, 100 calls wait on average, each for 5 ticks. The node applies 12 entries in each tick, while 20 are appended.
+ * So 60 commands are applied within a timeout, and the suggested limit is 30. If half of the appended entries come from other
+ * nodes, the limit for the cluster stays 30, but only 50 calls wait here, and this node's limit is 15.
  */
-function limitFor({ first, ticks, waitingSum }: Spell, { applied, last }: Sample): number {
-  const appliedShare = (applied - first.applied) / (last - first.last);
-  return Math.ceil(SUGGESTED_SHARE * appliedShare * waitingSum / ticks);
+function limitsFor({ first, givenUpSum, ticks, waitingSum }: Spell, { applied, last }: Sample): SuggestedLimits {
+  const limitFor = (calls: number): number =>
+    Math.ceil(SUGGESTED_SHARE * (applied - first.applied) / ticks * waitingSum / calls);
+  return { node: limitFor(last - first.last), cluster: limitFor(givenUpSum) };
 }
 
 function backlogOf({ applied, last }: Sample): number {

@@ -1,21 +1,23 @@
 // Observes a node of either shell for core/writes/futile_work.ts, and words its warning.
 import type { Node } from "../../core/node.ts";
-import { type FutileWork, HEALTHY, observeWork } from "../../core/writes/futile_work.ts";
+import { type FutileWork, HEALTHY, observeWork, type SuggestedLimits } from "../../core/writes/futile_work.ts";
 
 export class FutileWorkWatch {
-  /** The shell sets these when a call that proposes a command ends. */
+  /** The shell updates these when a call that proposes a command ends. */
   hasReplied = false;
-  hasGivenUp = false;
+  givenUp = 0;
+  /** A follower's own log may not show the leader's backlog, so the shell notes where the leader has appended its commands. */
+  appendedAt = 0;
   #state: FutileWork = HEALTHY;
 
-  /** Call at each tick. Returns the value to suggest for the limit on `waiting` if the node must warn, or else null. */
-  tick({ applied, log, options }: Node, waiting: number): number | null {
-    const { hasGivenUp, hasReplied } = this;
-    this.hasGivenUp = this.hasReplied = false;
-    const sample = { applied, last: log.lastIndex, hasReplied, hasGivenUp, waiting };
-    const [state, limit] = observeWork(this.#state, sample, options.electionTick);
+  /** Call at each tick. Returns the values to suggest for a limit on `waiting` if the node must warn, or else null. */
+  tick({ applied, log, options }: Node, waiting: number): SuggestedLimits | null {
+    const { appendedAt, givenUp, hasReplied } = this;
+    [this.hasReplied, this.givenUp] = [false, 0];
+    const sample = { applied, last: Math.max(log.lastIndex, appendedAt), hasReplied, givenUp, waiting };
+    const [state, limits] = observeWork(this.#state, sample, options.electionTick);
     this.#state = state;
-    return limit;
+    return limits;
   }
 }
 
@@ -23,5 +25,6 @@ export class FutileWorkWatch {
 export function describeFutileWork(setting: string): string {
   return "is overloaded: it applies commands only after their callers have given up, and its backlog is growing. " +
     `If the callers retry, that does not end by itself. To end it, set ${setting} on every node. ` +
+    "Use less if your clients give up earlier than their calls' timeoutMs. " +
     'See "Every call times out" in docs/guides/troubleshooting.md.';
 }

@@ -12,7 +12,7 @@ export interface Bottleneck {
   /** Multiplies the time that a command needs. */
   slowdown: number;
   stalledUntil: number;
-  /** Proposes at the leader, and returns whether the call has succeeded. */
+  /** Proposes a command, and returns whether the call has succeeded. */
   call(timeoutMs?: number): Promise<boolean>;
 }
 
@@ -32,7 +32,7 @@ function pause(clock: raft.SimulatedClock, ms: number): Promise<void> {
 }
 
 /** The followers' disks are the bottleneck. `limit` is `raft.maxUncommittedSize`. */
-export async function slowHosts(limit?: number): Promise<Bottleneck> {
+export async function slowHosts(limit?: number, role = "leader"): Promise<Bottleneck> {
   const { work, world } = newBottleneck();
   const { clock } = world;
   const hosts: raft.RunningHost<number, string, null>[] = [];
@@ -43,6 +43,7 @@ export async function slowHosts(limit?: number): Promise<Bottleneck> {
         ...{
           id,
           voters: IDS,
+          forward: role === "follower",
           clock,
           random: raft.seededRandom(id),
           raft: { maxUncommittedSize: limit, maxSizePerMsg: 50, maxInflightMsgs: 4 },
@@ -55,8 +56,8 @@ export async function slowHosts(limit?: number): Promise<Bottleneck> {
     );
   }
   await clock.advance(3_000);
-  const leader = hosts.find(({ node }) => node.role === "leader")!;
-  return Object.assign(world, { call: (timeoutMs = 500) => leader.propose("command", { timeoutMs }).then(E.isRight) });
+  const host = hosts.find(({ node }) => node.role === role)!;
+  return Object.assign(world, { call: (timeoutMs = 500) => host.propose("command", { timeoutMs }).then(E.isRight) });
 }
 
 /** The state machine is the bottleneck. `limit` is `maxWaiting`. */

@@ -5,8 +5,17 @@ import { type Bottleneck, slowHosts, slowNodes, startCallers } from "./retries.t
 
 const SHELLS = [
   { name: "startHost", start: slowHosts, setting: /set raft\.maxUncommittedSize to (\d+)/ },
+  {
+    name: "a follower of startHost",
+    start: (limit?: number) => slowHosts(limit, "follower"),
+    setting: /to (\d+) on every/,
+  },
   { name: "startNode", start: slowNodes, setting: /set maxWaiting .* to (\d+)/ },
 ];
+
+function overloadsOf({ warnings }: Bottleneck) {
+  return warnings.filter((text) => text.includes("is overloaded"));
+}
 
 /** Returns the outcomes from 30 to 35 s after a slow spell. */
 async function afterSlowSpell(world: Bottleneck) {
@@ -22,8 +31,8 @@ async function afterSlowSpell(world: Bottleneck) {
 for (const { name, setting, start } of SHELLS) {
   landingTest(`${name} warns once of an overload by retries, and recovers with the limit that it names`, async () => {
     const unlimited = await start();
-    assertEquals([(await afterSlowSpell(unlimited)).succeeded, unlimited.warnings.length], [0, 1]);
-    const limited = await start(Number(unlimited.warnings[0].match(setting)![1]));
+    assertEquals([(await afterSlowSpell(unlimited)).succeeded, overloadsOf(unlimited).length], [0, 1]);
+    const limited = await start(Number(overloadsOf(unlimited)[0].match(setting)![1]));
     const { failed, succeeded } = await afterSlowSpell(limited);
     assertEquals([failed, limited.warnings], [0, []]);
     assertGreater(succeeded, 100);
@@ -41,8 +50,7 @@ for (const { name, setting, start } of SHELLS) {
         await during(7_000);
         cause(world);
         assertGreater((await during(40_000)).failed, 100);
-        const warnings = world.warnings.filter((text) => text.includes("overloaded"));
-        assertEquals(warnings, [], `a ${kind}, with a timeout of ${timeoutMs} ms`);
+        assertEquals(overloadsOf(world), [], `a ${kind}, with a timeout of ${timeoutMs} ms`);
       }
     }
   });

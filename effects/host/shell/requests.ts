@@ -209,7 +209,7 @@ export class Requests {
     this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
       const sendFailure = this.#host.sendFailure();
       const hasCause = type === "Timeout" && sendFailure !== earlierFailure;
-      this.futileWork.hasGivenUp ||= request.data.length > 0;
+      if (request.data.length > 0) this.futileWork.givenUp++;
       request.finish(E.left(hasCause ? { type, ...sendFailure } : { type }));
       this.#host.requestTurn(); // another batch may have waited for this one
     });

@@ -150,8 +150,8 @@ export class Turns {
 
   #watchWork(): void {
     const { bytes, futileWork } = this.requests;
-    const limit = futileWork.tick(this.driver.node, bytes);
-    if (limit !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limit}`));
+    const limits = futileWork.tick(this.driver.node, bytes);
+    if (limits !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limits.cluster}`));
   }
 
   #handleMessage(message: PeerMessage, isOffer: boolean): void {

@@ -86,6 +86,9 @@ export class ForwardingSender {
 
   receive(response: BatchResponse): void {
     this.#responses[response.type]++;
+    if (response.type === "ProposeBatchResponse" && typeof response.answer === "number") {
+      this.#requests.futileWork.appendedAt = response.answer;
+    }
     this.#give({ type: "Response", view: this.#driver.view, response });
   }
 

@@ -52,8 +52,8 @@ export class WriteQueue<Command, Reply> {
   readonly #futileWork = new FutileWorkWatch();
   readonly #settled = (answer: Answer<unknown>): void => {
     this.#pendingCount--;
-    if ("left" in answer) this.#futileWork.hasGivenUp ||= answer.left.type === "Timeout";
-    else this.#futileWork.hasReplied = true;
+    if (!("left" in answer)) this.#futileWork.hasReplied = true;
+    else if (answer.left.type === "Timeout") this.#futileWork.givenUp++;
   };
 
   constructor(parts: WriteQueueParts<Command, Reply>) {
@@ -204,8 +204,8 @@ export class WriteQueue<Command, Reply> {
   /** Warns if commands are applied only after their callers have given up. Call at each tick. */
   watchWork(): void {
     const { engine, logger } = this.#parts;
-    const maxWaiting = this.#futileWork.tick(engine.node, this.#pendingCount);
-    if (maxWaiting === null) return;
+    const maxWaiting = this.#futileWork.tick(engine.node, this.#pendingCount)?.node;
+    if (maxWaiting === undefined) return;
     const setting = `maxWaiting (in RaftKV, --max-waiting) to ${maxWaiting}`;
     logger.log("warn", `This node ${describeFutileWork(setting)}`, { maxWaiting });
   }
