@@ -25,10 +25,11 @@ import {
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
 import type { CheckedGroup, LogStory } from "../../replay/message_log/check/checked_log.ts";
+import type { Hint } from "../../replay/message_log/events/log_event.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report/report.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
-import { findSkippedLinks, LINK_NOT_FOLLOWED } from "../../replay/open/log_files.ts";
+import { findSkippedLogs } from "../../replay/open/log_files.ts";
 import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { clustersBelow } from "../../replay/open/search_folder.ts";
 import { unreadRecordings } from "../../replay/open/unread_recordings.ts";
@@ -63,7 +64,7 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
   if (files.length === 0) return explainWithoutRecording(options, output);
   return pipe(
     TE.fromEither(checkOptions(options)),
-    TE.tapTask(() => () => warnOfLinks(options.logs, output)),
+    TE.tapTask(() => () => warnOfSkippedLogs(options.logs, output)),
     TE.flatMapTask(() => () => withoutEmptyDirectories(files, output)),
     TE.flatMap((paths) => openInput(paths, output, { run })),
     TE.map((input) => ({ input })),
@@ -97,7 +98,13 @@ function explainRecordings(
   const reports = reportsOf(input.recordings);
   const wordsFor = (timeline: Timeline): DescribeOptions =>
     reports.length > 0 ? wordsForLog(module) : wordsForRecording(timeline, module);
-  const source = { hasOwnHost: reports.length > 0, hasFailed: reports.some(({ verdict }) => verdict === "failed") };
+  const source = {
+    hasOwnHost: reports.length > 0,
+    hasFailed: reports.some(({ verdict }) => verdict === "failed"),
+    doubt: findingsBehind(input.recordings).flatMap(({ story }) => story.groups).flatMap(({ result }) =>
+      result.deploymentHints
+    ).at(0),
+  };
   return pipe(
     loadTimelines(input, options),
     TE.flatMap(({ preface, timelines }) =>
@@ -135,8 +142,10 @@ async function withoutEmptyDirectories(paths: readonly string[], output: Output)
   return paths.filter((path) => !empty.includes(path));
 }
 
-async function warnOfLinks(logs: readonly string[], output: Output): Promise<void> {
-  for (const link of await findSkippedLinks(logs)) output.err(`warning: ${link} was not read: ${LINK_NOT_FOLLOWED}.`);
+async function warnOfSkippedLogs(logs: readonly string[], output: Output): Promise<void> {
+  for (const { file, reason } of await findSkippedLogs(logs)) {
+    output.err(escapeControls(`warning: ${file} was not read: ${reason}.`));
+  }
 }
 
 function explainWithoutRecording(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -145,7 +154,7 @@ function explainWithoutRecording(options: ExplainOptions, output: Output): TaskE
   }
   return pipe(
     TE.fromEither(checkOptions(options)),
-    TE.tapTask(() => () => warnOfLinks(options.logs, output)),
+    TE.tapTask(() => () => warnOfSkippedLogs(options.logs, output)),
     TE.flatMap(() => explainLogsOnly(options.logs, options)),
     TE.map((sentences): ExitCode => {
       const chapters = [{ title: "Logs", sentences }];
@@ -156,12 +165,20 @@ function explainWithoutRecording(options: ExplainOptions, output: Output): TaskE
   );
 }
 
+/** What the check of a message log has found, if the recordings come from one. */
+interface Source {
+  readonly hasOwnHost: boolean;
+  readonly hasFailed: boolean;
+  /** A hint about the deployment. It may have a harmless cause, but then "no problem" is not certain either. */
+  readonly doubt: Hint | undefined;
+}
+
 /** Answers the query. Without one, gives an overview of the timeline or time range, starting with the findings. */
 function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
-  source: { readonly hasOwnHost: boolean; readonly hasFailed: boolean },
+  source: Source,
 ): TaskEither<Problem, readonly Chapter[]> {
   return attempt(async () => {
     const answer = answerQuery(timeline, options, words);
@@ -174,9 +191,12 @@ function buildChapters(
     const elsewhere = logs?.elsewhere;
     // "No problem was found" would contradict the section on safety.
     const omitsFindings = source.hasFailed && findings.length === 0 && logs === null;
+    const summary = source.doubt !== undefined && findings.length === 0 && logs === null
+      ? [{ depth: 0, text: `No incident was found, but ${source.doubt.message}. ${source.doubt.cause}`, steps: [] }]
+      : explainFindings(timeline, findings, elsewhere, source);
     const chapters = range === null
       ? [
-        { title: "", sentences: omitsFindings ? [] : explainFindings(timeline, findings, elsewhere, source) },
+        { title: "", sentences: omitsFindings ? [] : summary },
         { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
         { title: "Other anomalies", sentences: explainOddities(timeline) },
       ]

@@ -84,7 +84,7 @@ export function explainLogsOnly(
         0,
         `Read ${many(known, "line")} in ${
           many(files.length, "file")
-        }. Recordings (serve --record) would also show elections and messages.`,
+        }. Recordings (serve --record, or the option recorder of startNode) would also show elections and messages.`,
       );
       return narrator.sentences;
     }),

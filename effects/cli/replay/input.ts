@@ -8,6 +8,7 @@ import { many } from "../../replay/common/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
 import type { LogStory } from "../../replay/message_log/check/checked_log.ts";
 import { describeJoining } from "../../replay/message_log/report/report.ts";
+import { ARCHIVE } from "../../replay/open/archives.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
@@ -60,7 +61,9 @@ export function openInput(
 
 /** Says which files were joined, and which files or steps are left out. */
 export function describeInput(found: readonly FoundRecording[], stories: readonly LogStory[]): readonly string[] {
-  const skipped = found.flatMap(({ skipped = [] }) => skipped).filter(({ mayHoldMessages }) => mayHoldMessages);
+  const skipped = found.flatMap(({ skipped = [] }) => skipped).filter(({ mayHoldMessages, reason }) =>
+    mayHoldMessages || reason === ARCHIVE
+  );
   const losses = new Set(stories.flatMap(({ losses }) => losses));
   const joinings = new Set(stories.map(({ joining }) => joining));
   return [...describeJoining([...joinings]), ...describeSkipped(skipped), ...losses];

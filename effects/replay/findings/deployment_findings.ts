@@ -11,7 +11,12 @@ import {
   unfinishedWork,
   type Work,
 } from "../checks/deployment/host_work.ts";
-import { describeUndelivered, diagnoseUndelivered, UndeliveredData } from "../checks/deployment/undelivered.ts";
+import {
+  describeUndelivered,
+  diagnoseUndelivered,
+  type Undelivered,
+  UndeliveredData,
+} from "../checks/deployment/undelivered.ts";
 import { describeDiagnosis, type Diagnosis } from "../checks/diagnosis.ts";
 import { findStep, stepsDuring, stepsWhere, timeAt } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
@@ -29,34 +34,48 @@ export function withDeploymentFindings(findings: readonly Finding[], cluster: Re
   const { timeline } = cluster;
   const shell = timeline.runs.map(({ state }) => shellOf(state)).find((one) => one !== undefined);
   if (shell === undefined) return findings;
-  const work = shell === "startHost" ? [unfinishedWork(endsOf(cluster)), longestApply(timeline)] : [];
+  const work = shell === "startHost" ? [workThatStops(cluster), longestApply(timeline)] : [];
   const explained = findings.map((finding) => asUndelivered(finding, shell, cluster) ?? finding);
   // Each peer that is behind, and the writes that wait for them, are symptoms of one stall.
   const distinct = explained.filter((one, i) =>
-    one === findings[i] || !explained.slice(0, i).some((other, k) => other !== findings[k] && other.to === one.to)
+    one === findings[i] || !explained.slice(0, i).some((other, k) => other !== findings[k] && other.from === one.from)
   );
   return [...work.flatMap((one) => one === null ? [] : findingOfWork(one, timeline)), ...distinct];
 }
 
 /** Only the time of an unexplained symptom is replayed, which keeps this cheap. */
 function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: RecordedCluster): Finding | null {
-  const { cause, from } = symptom;
-  if ((cause.type !== "WritesWaited" && cause.type !== "Behind") || symptom.to !== null) return null;
+  const { cause, from, to } = symptom;
+  if (cause.type !== "WritesWaited" && cause.type !== "Behind") return null;
+  const span = { from: from - 2 * timeoutMs, to: to ?? Infinity };
+  if (span.to - from < timeoutMs) return null;
   const data = new UndeliveredData(shell);
-  for (const number of stepsWhere(timeline, stepsDuring(timeline, { from: from - 2 * timeoutMs, to: Infinity }))) {
+  let found: Undelivered | null = null;
+  for (const number of stepsWhere(timeline, stepsDuring(timeline, span))) {
     const { message, outbox } = timeline.step(number);
     data.stepped(message, timeline.after(number), outbox, number);
+    if (message.type === "Tick") found = data.finish() ?? (to === null ? null : found);
   }
-  const found = data.finish();
   if (found === null || (cause.type === "Behind" && !found.peers.includes(cause.node))) return null;
+  // If the first message has arrived after all, it was only slow.
+  const [peer] = found.peers;
+  if (timeline.step(found.sentAt).deliveries.every((one) => one.to !== peer || one.received !== null)) return null;
   const what = withCauses(describeUndelivered(found, "its"), diagnoseUndelivered(found));
   const ms = cause.type === "WritesWaited" ? cause.slowestMs : undefined;
   return {
     cause: { type: "Alert", node: found.leader, what, code: "NotDelivered" },
     from: timeAt(timeline, found.sentAt),
-    to: null,
+    to,
     effects: ms === undefined ? [] : [{ type: "WritesWaited", ms }],
   };
+}
+
+/** Closing a busy cluster also ends each log during a write, which is no incident. */
+function workThatStops(cluster: RecordedCluster): Work | null {
+  const ends = endsOf(cluster);
+  const work = unfinishedWork(ends);
+  const isAtEnd = ends.every(({ at, sequel }) => sequel === "none" || !work?.steps.includes(at));
+  return work?.type === "UnfinishedWrite" && isAtEnd ? null : work;
 }
 
 function endsOf({ timeline, timeoutMs, uptimes }: RecordedCluster): readonly ProcessEnd[] {

@@ -73,7 +73,14 @@ export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iter
   for (const { first, last } of periods) {
     const span = { from: at[first], to: at[last] };
     const isFast = (commit[last] - commit[first]) / lengthOf(span) >= minEntriesAt(first) / longDelayMs;
-    if (isFast && lengthOf(span) >= timeoutMs) {
+    // Bursts that are each done at once leave the leader idle in between.
+    let busyMs = 0;
+    for (let i = first, previous = first; i <= last; i++) {
+      if (node[i] !== node[first]) continue;
+      if (steps.unapplied[previous] > 0) busyMs += at[i] - at[previous];
+      previous = i;
+    }
+    if (isFast && lengthOf(span) >= timeoutMs && 2 * busyMs >= lengthOf(span)) {
       yield fact({ type: "Overload", node: nodes[node[first]], refused: 0, slowestMs: null }, span);
     }
   }

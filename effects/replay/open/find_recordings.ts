@@ -5,7 +5,6 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { stat } from "node:fs/promises";
-import { groupBy } from "../../runtime/group_by.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
 import { codeOf, describeFileError } from "../../runtime/input/file_error.ts";
@@ -16,12 +15,19 @@ import { SUPPORTED_FORMATS } from "../message_log/events/format_traits.ts";
 import { patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
 import type { FileKind } from "../message_log/classify/content_kind.ts";
 import { kindOfFile } from "../message_log/classify/file_kind.ts";
+import { ARCHIVE } from "./archives.ts";
 import { logsBesideRecordings, logsInFolder, MAX_LOG_DEPTH, stillSkipped } from "./folder_logs.ts";
-import { expandPatterns } from "./log_files.ts";
+import { expandPatterns, isPipe } from "./log_files.ts";
 import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
-import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
+import {
+  clustersBelow,
+  MAX_SEARCH_DEPTH,
+  parentDirectory,
+  recordingsIn,
+  recordingsOfSegments,
+} from "./search_folder.ts";
 import { withHarmlessEmptyFiles, withNumberedLogs } from "./numbered_logs.ts";
-import { ARCHIVE, describePackedFile, unreadRecordings } from "./unread_recordings.ts";
+import { describePackedFile, unreadRecordings } from "./unread_recordings.ts";
 
 export type PathKind = FileKind | "folder";
 
@@ -48,14 +54,16 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
     const named = await withUnreadableLogs(classified);
     const found: FoundRecording[] = [];
     for (const { contents, kind, path } of named) {
-      const packed = kind === "other" || kind === "segment" ? await describePackedFile(path) : null;
+      // A pipe can be read only once.
+      const mayBePacked = kind === "segment" || (kind === "other" && !await isPipe(path));
+      const packed = mayBePacked ? await describePackedFile(path) : null;
       if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
       if (kind === "other") throw await noRecordingError(path, contents?.skipped);
       if (kind === "folder") { for (const one of contents?.found ?? []) found.push(one); }
       else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
     }
     const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
-    for (const [name, files] of groupBy(segments, parentDirectory)) found.push({ name, format: "segments", files });
+    found.push(...await recordingsOfSegments(segments));
     const folders = named.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
     const read = [...folders, ...found.flatMap(({ files }) => files)];
     const unread = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);

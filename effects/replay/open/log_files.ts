@@ -7,6 +7,7 @@ import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
 import { decodeLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { LineRestorer } from "../message_log/lines/restore_lines.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
+import { ARCHIVE, isArchive } from "./archives.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -25,6 +26,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
+    if (info.isFile() && await isArchive(path)) throw new BadInput(`--logs: ${path}: ${ARCHIVE}.`);
     const inFolder = info.isDirectory() ? await textLogsIn(path.replace(/\/+$/, "")) : [path];
     if (inFolder.length === 0) {
       throw new BadInput(`--logs: ${path}: no log files were found in this directory. Pass the files by name.`);
@@ -43,13 +45,22 @@ async function textLogsIn(folder: string): Promise<readonly string[]> {
   return found;
 }
 
-/** The symbolic links that `findLogs` leaves out. */
-export async function findSkippedLinks(paths: readonly string[]): Promise<readonly string[]> {
+/** The symbolic links and the compressed files that `findLogs` leaves out, with the reasons. */
+export async function findSkippedLogs(
+  paths: readonly string[],
+): Promise<readonly { readonly file: string; readonly reason: string }[]> {
   const named = await expandPatterns(paths);
-  const listed = await Promise.all(
-    named.map((path) => logNamesIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH).catch(() => null)),
-  );
-  return listed.flatMap((names) => names?.links ?? []).filter((link) => !named.includes(link));
+  const skipped: { readonly file: string; readonly reason: string }[] = [];
+  for (const path of named) {
+    const { files = [], links = [] } = await logNamesIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH).catch(() => null) ??
+      {};
+    for (const file of links) if (!named.includes(file)) skipped.push({ file, reason: LINK_NOT_FOLLOWED });
+    for (const file of files) {
+      const reason = describeOtherCompression(await contentHead(file));
+      if (reason !== null) skipped.push({ file, reason });
+    }
+  }
+  return skipped;
 }
 
 /** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */

@@ -1,5 +1,6 @@
 // Searches a directory for a cluster's recordings.
 import { readdir } from "node:fs/promises";
+import { basename } from "node:path";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";
 import { readRecording } from "../recording/reader.ts";
@@ -114,6 +115,15 @@ async function segmentsIn(folder: string, names: readonly string[]): Promise<rea
     parts[parts.length - 1].push(file);
   }
   return parts.map((files) => ({ name: folder, format: "segments", files }));
+}
+
+/** Groups files that were named one by one. Renamed ones of several nodes may share a directory. */
+export async function recordingsOfSegments(files: readonly string[]): Promise<readonly FoundRecording[]> {
+  const owners = new Map<string, number | undefined>();
+  const isAnyRenamed = files.some((file) => !isSegment(basename(file)));
+  if (isAnyRenamed) { for (const file of files) owners.set(file, await nodeOf(file)); }
+  const groups = groupBy(files, (file) => `${parentDirectory(file)} ${owners.get(file)}`);
+  return Array.from(groups.values(), (own) => ({ name: parentDirectory(own[0]), format: "segments", files: own }));
 }
 
 /** The node that wrote a segment. A corrupt file is reported later, when it is read in full. */

@@ -9,6 +9,7 @@ import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
 import { FORMATS, startsWithMagic } from "../../runtime/wire/version.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
 import { SEGMENT_SUFFIX, sequenceOf } from "../recording/segment_name.ts";
+import { ARCHIVE, isArchive } from "./archives.ts";
 import { LINK_NOT_FOLLOWED } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH } from "./search_folder.ts";
@@ -16,11 +17,6 @@ import { clustersBelow, MAX_SEARCH_DEPTH } from "./search_folder.ts";
 /** The maximum number of files and directories examined. */
 const MAX_ENTRIES = 20_000;
 
-const ARCHIVE_NAME = /\.(?:tar|tar\.\w+|t[gbx]z2?|zip|7z|rar)$/i;
-/** Where a tar archive has its magic. */
-const TAR_MAGIC = { text: "ustar", offset: 257 };
-
-export const ARCHIVE = "it is an archive, which is not searched. Unpack it first";
 const COMPRESSED = "it is a compressed recording. Decompress it first";
 const RENAMED =
   "it is a recording, but its name is not like 00000001.recording. Give each node's files a directory of " +
@@ -49,11 +45,9 @@ export async function unreadRecordings(folder: string, read: readonly string[]):
 /** Says why a file cannot be read as a recording, if it is an archive or a compressed recording. */
 export async function describePackedFile(path: string): Promise<string | null> {
   const head = await readFirstBytes(path, 8).catch(() => new Uint8Array());
-  const content = await contentHead(path, TAR_MAGIC.offset + TAR_MAGIC.text.length);
-  const isTar = String.fromCharCode(...content.subarray(TAR_MAGIC.offset)) === TAR_MAGIC.text;
-  if (isTar || (ARCHIVE_NAME.test(path) && head.length > 0 && !isGzip(head))) return ARCHIVE;
+  if (await isArchive(path)) return ARCHIVE;
   const isCompressed = isGzip(head)
-    ? isRecording(content)
+    ? isRecording(await contentHead(path))
     : describeOtherCompression(head) !== null && basename(path).includes(SEGMENT_SUFFIX);
   return isCompressed ? COMPRESSED : null;
 }

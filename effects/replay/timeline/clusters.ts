@@ -176,7 +176,8 @@ function tracksOf(group: Group): readonly Track[] {
 }
 
 export function duplicateError({ node, runs }: Track): RecordingError {
-  const reason = `this is another recording of node ${node}, and it may cover the same time: pass only one of them`;
+  const reason = `this is another recording of node ${node}, and it may cover the same time: pass only one of them. ` +
+    "If it is not a copy, two processes may have run with one id";
   return new RecordingError(runs[0].place, reason);
 }
 

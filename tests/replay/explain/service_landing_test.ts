@@ -201,3 +201,24 @@ Deno.test("recordings below a directory of message logs are named, but are no pa
   assertEquals(code, 0, out);
   assertMatch(out, /Not checked: .*a recording in another place/);
 });
+
+Deno.test("--logs names a compressed log that it cannot read, and refuses an archive", async () => {
+  const log = saved("1.log", errorLine("The node stopped", {}));
+  const folder = log.slice(0, -"/1.log".length);
+  fs.writeFileSync(`${folder}/2.log.xz`, Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0));
+  assertMatch((await run("explain", "--logs", folder)).err, /2\.log\.xz was not read: it is compressed with xz/);
+  fs.writeFileSync(`${folder}/all.tgz`, gzipSync(TAR_HEADER));
+  assertMatch((await run("explain", "--logs", `${folder}/all.tgz`)).err, /all\.tgz: it is an archive/);
+});
+
+Deno.test("renamed recordings of several nodes are read if they are passed by name", async () => {
+  const [folder, downloads] = [await recordedService(), tempDirectory()];
+  const files = [1, 2, 3].flatMap((id) =>
+    fs.readdirSync(`${folder}/${id}`).sort().map((name) => {
+      fs.copyFileSync(`${folder}/${id}/${name}`, `${downloads}/n${id}-${name}`);
+      return `${downloads}/n${id}-${name}`;
+    })
+  );
+  const { err, out } = await run("explain", ...files);
+  assertStringIncludes(out, "nodes 1, 2 and 3", err);
+});

@@ -24,6 +24,8 @@ export interface Claims {
   /** Whether the files are checked separately, because their messages do not confirm each other. */
   readonly isApart: boolean;
   readonly runs: number;
+  /** The length of the longest description of a violation. */
+  readonly longestMessage: number;
 }
 
 export function sourcesOf(lines: readonly Line[], hasFilePerNode: boolean): readonly LogSource[] {
@@ -61,6 +63,10 @@ export async function claimsAbout(lines: readonly Line[], hasFilePerNode: boolea
     ],
     alteredField: strays.at(0)?.original?.difference.path,
     runs: results.length,
+    longestMessage: Math.max(
+      0,
+      ...logs.flatMap(({ report }) => report.violations.map(({ message }) => message.length)),
+    ),
     isApart: all.some(({ isApart }) => isApart),
   };
 }

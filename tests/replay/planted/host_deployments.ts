@@ -1,12 +1,12 @@
 // Each function plants a fault in what a user of `startHost` has written or set: the network, the storage, the machine or the
 // ids. It compares the hints of `replay` and the findings of `explain` with that truth, and returns the outcome.
-import { assertEquals, assertGreater, assertNotMatch } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertNotMatch } from "@std/assert";
 import { type HostStorage, type HostWrite, memoryHostStorage } from "../../../effects/host/mod.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { TEXT_MACHINE } from "../../host/host_cluster.ts";
 import { claimsOf, followerOf, record, timelineOf } from "./causes.ts";
-import { type Claims, namesOf, neverArrived } from "./claims.ts";
-import { type HostsOptions, RecordedHosts } from "./recorded_hosts.ts";
+import { type Claims, claimsAbout, namesOf, neverArrived } from "./claims.ts";
+import { type HostsOptions, type Line, RecordedHosts } from "./recorded_hosts.ts";
 
 const TIMED = { hasTimes: true };
 const LIMIT = 2_000;
@@ -40,6 +40,19 @@ export async function plantSizeLimit(seed: number): Promise<string> {
   return "named";
 }
 
+export async function plantPastSizeLimit(seed: number): Promise<string> {
+  const hosts = await record(seed, async (hosts) => {
+    hosts.network = (packet) => JSON.stringify(packet).length > LIMIT ? null : packet;
+    hosts.leader!.propose("x".repeat(2 * LIMIT));
+    await hosts.sleep(6_000);
+    hosts.network = (packet) => packet;
+    await hosts.sleep(3_000);
+  }, TIMED);
+  const [{ cause, to }] = findingsOf(await timelineOf(seed, hosts));
+  assertEquals([cause.type === "Alert" && cause.code, to !== null], ["NotDelivered", true]);
+  return "named";
+}
+
 /** An altered part either breaks the JSON of its message, which is then dropped, or changes the command. */
 export async function plantAlteredParts(seed: number): Promise<string> {
   const breaksJson = seed % 2 === 0;
@@ -56,7 +69,7 @@ export async function plantAlteredParts(seed: number): Promise<string> {
     // A log has whole messages, so it cannot show which of the network's faults has kept one from arriving.
     assertEquals(claims.causes.slice(0, 2), ["size-limit", "parts-altered"]);
     assertEquals((await explainedAs(seed, hosts))[0], "NotDelivered");
-  } else assertEquals(claims.firstCause, "message-changed");
+  } else assertEquals([claims.firstCause, claims.longestMessage < LIMIT], ["message-changed", true]);
   return "named";
 }
 
@@ -154,8 +167,43 @@ export async function plantFailedWrite(seed: number): Promise<string> {
       if (JSON.stringify(write).includes(FATAL)) throw new Error("the disk is full");
     }),
   }));
-  assertBlames(await claimsOf(seed, hosts), "write-failed");
-  assertEquals((await explainedAs(seed, hosts))[0], "UnfinishedWrite");
+  assertBlames(await claimsOf(seed, hosts), "write-unfinished");
+  // If all nodes stop at once, it looks like the closing of a busy cluster, which is no incident.
+  assertEquals((await explainedAs(seed, hosts)).at(0), seed % 2 === 0 ? "UnfinishedWrite" : undefined);
+  return "named";
+}
+
+export async function plantCloseDuringWrite(seed: number): Promise<string> {
+  const hosts = new RecordedHosts({
+    ...TIMED,
+    seed,
+    overrides: (_, hosts) => ({ storage: storageThat(() => hosts.sleep(20)) }),
+  });
+  await hosts.clock.waitFor((async () => {
+    await hosts.start();
+    await hosts.work(3);
+    hosts.leader!.propose("last");
+    await hosts.sleep(10);
+    await Promise.all(hosts.voters.map((id) => hosts.stop([id])));
+  })());
+  const { advice, verdict } = await claimsOf(0, hosts);
+  assertMatch(advice, /^The log cannot tell why: `close\(\)`/);
+  assertEquals([verdict, await explainedAs(0, hosts)], ["passed", []]);
+  return "passed";
+}
+
+/** The leader's next heartbeat stops the second process, whose log is then checked by itself. */
+export async function plantEmptyTwin(seed: number): Promise<string> {
+  const twinLines: Line[] = [];
+  await record(seed, async (hosts) => {
+    const id = followerOf(hosts);
+    const twin = new RecordedHosts({ ...TIMED, seed: seed + 1_000, clock: hosts.clock, lines: twinLines });
+    await twin.start([id]);
+    hosts.network = (packet) => (packet.type === "Heartbeat" && twin.hosts.get(packet.to)?.receive(packet), packet);
+    await hosts.work(5);
+    await twin.stop();
+  }, TIMED);
+  assertEquals((await claimsAbout(twinLines)).causes.slice(0, 2), ["duplicate-id", "restart"]);
   return "named";
 }
 

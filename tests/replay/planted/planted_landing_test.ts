@@ -31,6 +31,9 @@ sweep("startHost: a network that alters parts is named", hosts.plantAlteredParts
 sweep("startHost: two processes with one id are named", hosts.plantDuplicateId, 5, "named");
 sweep("startHost: a storage that changes an entry is named", hosts.plantChangedEntry, 3, "named");
 sweep("startHost: a failed write is named", hosts.plantFailedWrite, 3, "named");
+sweep("startHost: closing a busy cluster is no incident", hosts.plantCloseDuringWrite, 2, "passed");
+sweep("startHost: an empty second process is not blamed on the storage", hosts.plantEmptyTwin, 2, "named");
+sweep("startHost: a size limit that has been lifted is named", hosts.plantPastSizeLimit, 2, "named");
 sweep("startHost: an apply that throws is named", hosts.plantThrowingApply, 3, "named");
 sweep("startHost: an apply that blocks is named", hosts.plantBlockingApply, 3, "named");
 sweep("startHost: a lossless network loses no message", hosts.plantNoLoss, 3, "passed");

@@ -79,7 +79,11 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   for (
     const [other, reason] of [
       [of("b", 2), "this recording belongs to a different cluster than the previous ones"],
-      [of("a", 1), "this is another recording of node 1, and it may cover the same time: pass only one of them"],
+      [
+        of("a", 1),
+        "this is another recording of node 1, and it may cover the same time: pass only one of them. " +
+        "If it is not a copy, two processes may have run with one id",
+      ],
     ] as const
   ) {
     const result = left(

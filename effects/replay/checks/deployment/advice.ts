@@ -104,3 +104,10 @@ export function adviseUserOf(shell: Shell, diagnosis: Diagnosis): Diagnosis {
     "warnings, and whether lines of the log are missing.";
   return { isProven: true, causes: [{ id: "cause-unknown", text }], proof: [] };
 }
+
+/** For a node with an empty log whose leader takes it for a member that has entries. */
+export function adviseOnEmptyNode(shell: Shell): Diagnosis {
+  const text = "A second process was started with the `id` of a member, and an empty storage. Stop it.";
+  const causes = [{ id: "duplicate-id", text }, { id: "restart", text: ADVICE.restart(PARTS[shell], shell) }];
+  return { isProven: false, causes, proof: [] };
+}

@@ -7,7 +7,7 @@ import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
 import { durationInWords } from "../../../runtime/findings/describe_finding.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
 import { nodesInWords } from "../../../runtime/words.ts";
-import { type Cause, diagnose, type Diagnosis, possibleIf } from "../diagnosis.ts";
+import { type Cause, diagnose, type Diagnosis, possibleIf, provenIf } from "../diagnosis.ts";
 
 /** The last step of a process. `at` is its line or number. */
 export interface ProcessEnd {
@@ -29,12 +29,15 @@ export interface Work {
   readonly ms?: number;
 }
 
+/** Two processes may be killed during the same write. More of them suggest that it fails each time. */
+const MIN_REPEATED_ENDS = 3;
+
 /** A shorter `apply` causes no election with the default timeout. */
 export const MIN_BLOCKING_MS: number = THRESHOLDS.totalDelayMs;
 
 /**
  * The work at which processes have ended, if that is unlikely to be chance. A busy node is nearly always writing, so a write
- * counts only if the node does not return, or if the processes of all voters end at the same entry.
+ * counts only if the node does not return, or if all voters or several processes end at the same entry.
  */
 export function unfinishedWork(ends: readonly ProcessEnd[]): Work | null {
   const unfinished = ends.flatMap((end) => {
@@ -46,7 +49,7 @@ export function unfinishedWork(ends: readonly ProcessEnd[]): Work | null {
     if (work.type === "UnfinishedApply") {
       return same.length >= Math.min(2, voters.length) || same.some(({ sequel }) => sequel !== "none");
     }
-    return same.some(({ sequel }) => sequel === "othersContinue") ||
+    return same.some(({ sequel }) => sequel === "othersContinue") || same.length >= MIN_REPEATED_ENDS ||
       (voters.length > 1 && voters.every((id) => same.some(({ state }) => state.id === id)));
   });
   const same = groups.find(([{ work }]) => work.type === "UnfinishedApply") ?? groups.at(0);
@@ -97,13 +100,14 @@ const CAUSES: readonly Cause<Work>[] = [
       `the error, and \`explain --index ${first}\` shows where the command was proposed.`,
   },
   {
-    id: "write-failed",
-    when: is("UnfinishedWrite"),
-    text: "The storage's `write` has failed, which stops the host. `host.stopped` rejects with the error.",
+    id: "write-unfinished",
+    when: ({ type }) => provenIf(type === "UnfinishedWrite"),
+    text: "The log cannot tell why: `close()` or a kill during a write leaves the same trace as a write that fails. " +
+      "If the storage's `write` has failed, `host.stopped` has rejected with its error.",
   },
   {
     id: "ended-by-chance",
-    when: ({ type }) => possibleIf(type !== "BlockingApply"),
+    when: is("UnfinishedApply"),
     text: "The process was stopped at that moment, or its later lines are missing. The log cannot tell.",
   },
   {

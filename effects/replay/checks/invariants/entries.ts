@@ -36,15 +36,21 @@ export function describeEntry(entry: Entry | EntryId): string {
   return "data" in entry ? `${position(entry)} ${entry.type} [${[...entry.data]}]` : position(entry);
 }
 
+/** Longer data is shown by its start and its hash. */
+const MAX_QUOTED_BYTES = 1_000;
+const SHOWN_CHARS = 80;
+
 /** Like {@linkcode describeEntry}, but shows a command as text or by its hash where that is easier to read. */
 export function quoteEntry(entry: Entry | EntryId): string {
   if (!("data" in entry)) return position(entry);
   const { data, type } = entry;
   const text = type === "normal" ? new TextDecoder().decode(data) : "";
   const isText = /\p{L}/u.test(text) && !/[\p{C}\ufffd]/u.test(text);
-  if (isText) return `${position(entry)} ${type} ${JSON.stringify(text)}`;
-  if (!hasHash(data)) return describeEntry(entry);
-  return `${position(entry)} ${type} [${data.length} bytes with hash ${hexadecimal(payloadHash(data))}]`;
+  const isShort = data.length <= MAX_QUOTED_BYTES;
+  if (isText && isShort) return `${position(entry)} ${type} ${JSON.stringify(text)}`;
+  if (!hasHash(data) && isShort) return describeEntry(entry);
+  const start = isText ? `${JSON.stringify(text.slice(0, SHOWN_CHARS))}… ` : "";
+  return `${position(entry)} ${type} ${start}[${data.length} bytes with hash ${hexadecimal(payloadHash(data))}]`;
 }
 
 /** Formats a position as `index/term`. */

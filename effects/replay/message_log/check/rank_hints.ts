@@ -2,11 +2,12 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Shell } from "../../../json/shell_marks.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
-import { adviseUserOf } from "../../checks/deployment/advice.ts";
+import { adviseOnEmptyNode, adviseUserOf } from "../../checks/deployment/advice.ts";
 import { describeDiagnosis } from "../../checks/diagnosis.ts";
 import type { Deviation, DeviationKind } from "../../checks/safety/figure_2.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { type Hint, peerMessageOf } from "../events/log_event.ts";
+import { isHostHint } from "../fold/host_contract/host_check.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type ParsedLog } from "./checked_log.ts";
 import { findHints } from "./hints/find_hints.ts";
@@ -91,7 +92,9 @@ export function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedT
       (!isExplained || SHOWN_TO_HOSTS.includes(kind)) && (shell === undefined || !NEVER_TRUE_OF_SHELLS.includes(kind))
     );
     const distinct = hints.filter(({ kind }, i) => hints.findIndex((other) => other.kind === kind) === i);
-    const advised = [...hostHints, ...distinct].map((hint) => shell === undefined ? hint : forUserOf(shell, hint));
+    const advised = [...hostHints, ...distinct].map((hint) =>
+      shell === undefined ? hint : forUserOf(shell, hint, hint === hostHints[0])
+    );
     return [...deploymentHints, ...advised].slice(0, MAX_HINTS).map((hint) => ({ ...hint, test: rows[0].test }));
   });
   // A test can fail before its first step, in a helper that inspects a node.
@@ -101,9 +104,12 @@ export function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedT
   return [...explanations, ...withoutSteps, ...probed, ...despitePassing];
 }
 
-function forUserOf(shell: Shell, hint: Hint): Hint {
+function forUserOf(shell: Shell, hint: Hint, isFirst: boolean): Hint {
   if (hint.diagnosis === undefined) return hint;
-  const diagnosis = adviseUserOf(shell, hint.diagnosis);
+  const mistake = isFirst && isHostHint(hint) ? hint.finding.mistake : undefined;
+  const isEmpty = mistake?.kind === "objection" && mistake.reason.type === "CommitBeyondLog" &&
+    mistake.reason.last === 0;
+  const diagnosis = isEmpty ? adviseOnEmptyNode(shell) : adviseUserOf(shell, hint.diagnosis);
   const message = hint.kind === "no-heartbeats"
     ? "leaders are replaced, because their heartbeats do not arrive"
     : hint.message;
