@@ -1,6 +1,6 @@
 /** The storages and the messages of released hosts give the same nodes, with JSON, binary codecs or no machine. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import * as E from "fp-ts/lib/Either.js";
+import type * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { openFile } from "../../docs/examples/host/file_storage.ts";
 import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";

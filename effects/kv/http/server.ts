@@ -77,13 +77,32 @@ const OPTION_TABLE: OptionTable<HttpServerOptions> = {
 
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
-  return limitedHttpServer(decodeOrThrow(options, OPTION_TABLE), () => true);
+  return limitedHttpServer(decodeOrThrow(options, OPTION_TABLE), {});
 }
 
-/** Like `httpServer`, but refuses new watches while `hasRoom` returns false. */
-export function limitedHttpServer(options: HttpServerOptions, hasRoom: () => boolean): Either<Problem, HttpServer> {
+/** How `serve` keeps its HTTP server within the process's file descriptors and memory. */
+interface Resources {
+  /** New watches are refused while this returns false. */
+  readonly hasRoom?: () => boolean;
+  /** Further connections are served more slowly, in less memory. */
+  readonly maxNativeConnections?: number;
+  /** Further large bodies wait. */
+  readonly maxActiveBodyBytes?: number;
+}
+
+export function limitedHttpServer(
+  options: HttpServerOptions,
+  { maxNativeConnections, ...resources }: Resources,
+): Either<Problem, HttpServer> {
   const limits: HttpLimits = { ...DEFAULT_LIMITS, ...options.limits };
-  const { handle, service } = nodeHandler({ ...options, limits, hasRoom }, { endpoints: ENDPOINTS, findEndpoint });
+  const { handle, service } = nodeHandler({ ...options, limits, ...resources }, { endpoints: ENDPOINTS, findEndpoint });
   const { clock, listen, logger = errorLogger, tls } = options;
-  return serveHttp(handle, { clock, listen, logger: watchedBy(options.node, logger), service, tls });
+  return serveHttp(handle, {
+    clock,
+    listen,
+    logger: watchedBy(options.node, logger),
+    maxNativeConnections,
+    service,
+    tls,
+  });
 }

@@ -20,7 +20,7 @@ import { countingLogger } from "../../runtime/logging/recurring.ts";
 import { expiryGauge, NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
 import { whileServingReason } from "../../runtime/monitor/while_waiting.ts";
 import { discover, findPlace } from "../../runtime/node/forming/discovery.ts";
-import { memoryShares } from "../../runtime/node/contract/memory_budget.ts";
+import { maxNativeConnections, memoryShares } from "../../runtime/node/contract/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
 import { moveAside, startUntilPlaced, suffixOf } from "../../runtime/node/forming/start_over.ts";
@@ -290,9 +290,15 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         ...{ token, readToken, adminToken, tls },
         tracer,
       };
-      const hasRoom = (): boolean => clientLimit?.hasRoom("watches") ?? true;
+      const resources = {
+        hasRoom: (): boolean => clientLimit?.hasRoom("watches") ?? true,
+        maxNativeConnections: maxNativeConnections(settings.memoryBytes),
+        maxActiveBodyBytes: settings.memoryBytes === Infinity ? Infinity : shares.queued / 8,
+      };
       return pipe(
-        keep(serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, hasRoom))),
+        keep(
+          serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, resources)),
+        ),
         TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
       );
     }),

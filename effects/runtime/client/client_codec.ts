@@ -59,7 +59,7 @@ export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
   formatId: (id: EventId) => string,
-): AsyncGenerator<ServerEvent, void, void> {
+): AsyncGenerator<ServerEvent<string>, void, void> {
   for await (const event of events) {
     const { type } = event;
     if (type === "Snapshot") {
@@ -92,7 +92,7 @@ export class WatchDecoder<Command, Reply> {
   }
 
   /** Returns null for a keep-alive, a snapshot chunk or an unknown event type. */
-  decode({ data = "null", id }: ServerEvent): Either<string, WatchEvent<Command, Reply> | null> {
+  decode({ data = "null", id }: ServerEvent<string>): Either<string, WatchEvent<Command, Reply> | null> {
     return E.tryCatch(() => this.#read(positionOf(id), Object(JSON.parse(data))), reasonOf);
   }
 

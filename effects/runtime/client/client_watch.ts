@@ -188,7 +188,7 @@ function decodeError(why: string): ClientRejected {
 // ---- Read events ----
 // Parses server-sent events in the form that nodes write.
 
-type ReceivedEvent = ServerEvent & { readonly members?: string };
+type ReceivedEvent = ServerEvent<string> & { readonly members?: string };
 
 /** Yields the events in `body` until `signal` aborts. A keep-alive comment yields an event without data. */
 export async function* readEvents(

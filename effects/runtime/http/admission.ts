@@ -3,7 +3,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import type { Cancel, Clock } from "../clock/clock.ts";
+import type { Clock } from "../clock/clock.ts";
+import { BodyLine } from "./body_line.ts";
+import { Deadlines } from "./deadlines.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
 import { readAtMost } from "../input/read_at_most.ts";
@@ -24,10 +26,13 @@ const ENCODER = new TextEncoder();
 export class Admission {
   readonly #limits: RequestLimits;
   readonly #deadlines: Deadlines;
+  readonly #line: BodyLine;
   #requests = 0;
   #buffered = 0;
 
-  constructor(limits: RequestLimits, clock: Pick<Clock, "now" | "after">) {
+  /** Large bodies wait while those that are being handled have `maxActiveBytes`. */
+  constructor(limits: RequestLimits, clock: Pick<Clock, "now" | "after">, maxActiveBytes = Infinity) {
+    this.#line = new BodyLine(maxActiveBytes, limits, clock);
     this.#limits = limits;
     this.#deadlines = new Deadlines(clock, limits.bodyTimeoutMs);
   }
@@ -64,6 +69,8 @@ export class Admission {
     return async () => {
       const length = contentLength(request);
       if (length > max) return E.left(tooLarge(max));
+      const waiting = this.#line.enter(length);
+      const turn = waiting === null ? null : await waiting;
       let reserved = 0;
       let isFull = false;
       const reserve = (bytes: number): boolean => {
@@ -73,22 +80,25 @@ export class Admission {
         reserved += bytes;
         return true;
       };
-      // Without Content-Length, each chunk is reserved as it arrives, so that many small bodies fit side by side.
-      if (!reserve(Math.max(length, 0))) return E.left(BUFFER_LIMIT_REACHED);
       try {
+        // Without Content-Length, each chunk is reserved as it arrives, so that many small bodies fit side by side.
+        if (!reserve(Math.max(length, 0))) return E.left(BUFFER_LIMIT_REACHED);
         const body = await this.#read(request, length, max, reserve);
+        turn?.received();
         if (E.isLeft(body)) return isFull ? E.left(BUFFER_LIMIT_REACHED) : body;
         this.#buffered += body.right.length - reserved;
         reserved = body.right.length;
         return await use(body.right)();
       } finally {
         this.#buffered -= reserved;
+        turn?.end();
       }
     };
   }
 
   close(): void {
     this.#deadlines.close();
+    this.#line.close();
   }
 
   #read(
@@ -139,60 +149,6 @@ function overloaded(message: string): HttpProblem {
 
 function tooLarge(max: number): HttpProblem {
   return problem(413, "BodyTooLarge", `The request body must be at most ${max} bytes.`);
-}
-
-// ---- Deadlines ----
-// Shares one timer among many deadlines. A timer per request would be a third of the cost of a small request.
-
-interface Deadline {
-  readonly at: number;
-  readonly expire: () => void;
-}
-
-/** All deadlines have the same duration, so they expire in insertion order. */
-export class Deadlines {
-  readonly #clock: Pick<Clock, "now" | "after">;
-  readonly #ms: number;
-  readonly #set = new Set<Deadline>();
-  #cancel: Cancel | undefined;
-
-  constructor(clock: Pick<Clock, "now" | "after">, ms: number) {
-    this.#clock = clock;
-    this.#ms = ms;
-  }
-
-  /** Calls `expire` after the duration, unless it is cancelled first. */
-  start(expire: () => void): Cancel {
-    const deadline = { at: this.#clock.now() + this.#ms, expire };
-    this.#set.add(deadline);
-    // A running timer fires before this deadline and then re-arms itself.
-    if (this.#cancel === undefined) this.#arm(this.#ms);
-    return () => void this.#set.delete(deadline);
-  }
-
-  /** Stops the timer and drops pending deadlines. */
-  close(): void {
-    this.#cancel?.();
-    this.#cancel = undefined;
-    this.#set.clear();
-  }
-
-  #arm(ms: number): void {
-    this.#cancel = this.#clock.after(ms, () => this.#expire());
-  }
-
-  #expire(): void {
-    this.#cancel = undefined;
-    const now = this.#clock.now();
-    for (const deadline of this.#set) {
-      if (deadline.at > now) {
-        this.#arm(deadline.at - now);
-        return;
-      }
-      this.#set.delete(deadline);
-      deadline.expire();
-    }
-  }
 }
 
 /** Streams large responses with backpressure and accounts for their memory. */

@@ -5,8 +5,7 @@
 import { clearTimeout, setTimeout } from "node:timers"; // fake timers in a program's tests replace the global ones
 import { now } from "../clock/clock.ts";
 import { isInstance } from "../realm.ts";
-import { problem } from "./http_problem.ts";
-import { isStreamed, problemReply } from "./reply.ts";
+import { CLOSING, isStreamed, problemReply } from "./reply.ts";
 
 type ServeConnection = (
   connection: Deno.Conn,
@@ -46,8 +45,6 @@ export interface ConnectionOptions {
  * sent while its end is still buffered, and there is no way to announce that the connection will close.
  */
 const BUSY_MS = { reply: 1_000, download: 5_000 };
-
-const CLOSING = problem(503, "Unhealthy", "Cannot serve requests: the server is closing.");
 
 export class DenoConnection {
   /** Resolves when the connection is closed. */

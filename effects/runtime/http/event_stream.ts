@@ -2,33 +2,30 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { concatBytes } from "../bytes.ts";
 import type { Cancel, Clock } from "../clock/clock.ts";
+import { encodeText, EventBytes, MAX_SMALL_EVENT_BYTES, type ServerEvent } from "./event_bytes.ts";
 import { type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import { isCaughtUp, type ProbedNode } from "./readiness.ts";
 import { streamReply, textReply } from "./reply.ts";
 import { authorize, type Tokens } from "./token.ts";
 
-/** An event. One without data only advances the position that the next keep-alive reports. */
-export interface ServerEvent {
-  /** The value of `Last-Event-ID` that resumes after this event. */
-  readonly id?: string;
-  readonly data?: string;
-}
+export type { ServerEvent };
 
 /** Well below the idle timeouts of proxies and of `Bun.serve`, whose default is 10 seconds. */
 const KEEP_ALIVE_MS = 5_000;
 
-/** The number of characters buffered for a slow client before the event source is paused. */
-const MAX_BUFFERED = 65_536;
+/** The bytes that wait for a slow client before the event source is paused. */
+const MAX_BUFFERED = 16_384;
 
 /** `x-accel-buffering` stops nginx from buffering the stream. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
-const ENCODER = new TextEncoder();
-
 /**
  * The open streams of a server. They end if the node falls out of the cluster, so that clients fail over,
- * and when their token is replaced.
+ * and when their token is replaced. While the events that wait for clients exceed `maxHeldBytes`, the streams whose
+ * clients have stopped reading end too. A client can resume such a stream.
  */
 export class EventStreams {
   readonly #node: ProbedNode;
@@ -37,6 +34,8 @@ export class EventStreams {
   readonly #tokens: Tokens;
   readonly #keepAliveLine: () => string;
   readonly #hasRoom: () => boolean;
+  readonly #maxHeldBytes: number;
+  readonly #bytes = new EventBytes();
   readonly #open = new Set<EventStream>();
   #isClosed = false;
   /** All streams share one timer: resetting a timer per event would cost more than the event. */
@@ -49,6 +48,7 @@ export class EventStreams {
     tokens: Tokens = { token: () => O.none },
     keepAliveLine = (): string => ": nothing new",
     hasRoom = (): boolean => true,
+    maxHeldBytes = Infinity,
   ) {
     this.#node = node;
     this.#clock = clock;
@@ -56,6 +56,7 @@ export class EventStreams {
     this.#tokens = tokens;
     this.#keepAliveLine = keepAliveLine;
     this.#hasRoom = hasRoom;
+    this.#maxHeldBytes = maxHeldBytes;
   }
 
   get size(): number {
@@ -70,7 +71,7 @@ export class EventStreams {
   ): Either<HttpProblem, Response> {
     if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
     if (this.#isClosed || this.#open.size >= this.#maxStreams || !this.#hasRoom()) return E.left(TOO_MANY_WATCHES);
-    const stream = new EventStream(startId, () => O.isNone(authorize(request, this.#tokens, "read")));
+    const stream = new EventStream(startId, this.#bytes, () => O.isNone(authorize(request, this.#tokens, "read")));
     this.#open.add(stream);
     this.#cancelTimer ??= this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
     stream.signal.addEventListener("abort", () => this.#remove(stream), { once: true });
@@ -85,6 +86,9 @@ export class EventStreams {
 
   async #tick(): Promise<void> {
     this.#cancelTimer = this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
+    for (const stream of this.#open) {
+      if (this.#bytes.held > this.#maxHeldBytes && stream.isStalled) stream.abort();
+    }
     const line = this.#keepAliveLine();
     for (const stream of this.#open) stream.keepAlive(line);
     if (await isCaughtUp(this.#node, KEEP_ALIVE_MS)) return;
@@ -106,18 +110,28 @@ const TOO_MANY_WATCHES = problem(429, "Overloaded", "Too many watches are open. 
 class EventStream {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #controller = new AbortController();
+  readonly #bytes: EventBytes;
+  #output: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
   #lastId: string;
-  #buffer: string;
-  /** Wakes whichever side is waiting: the client on an empty buffer, or the event source on a full one. */
-  #wake: () => void = () => {};
+  /** The events that wait, oldest first, after those that the server is sending. */
+  #queue: Bytes[] = [];
+  #sending: readonly Bytes[] = [];
+  /** The size of both. */
+  #size = 0;
+  #hasReadSinceKeepAlive = true;
+  /** Wake the client, which waits for an event, and the event source, which waits for room. */
+  #wakeClient: () => void = () => {};
+  #wakeSource: () => void = () => {};
 
-  constructor(startId: string, readonly isAllowed: () => boolean) {
+  constructor(startId: string, bytes: EventBytes, readonly isAllowed: () => boolean) {
     this.#lastId = startId;
-    this.#buffer = `id: ${startId}\n\n`;
-    this.signal.addEventListener("abort", () => this.#wake(), { once: true });
-    this.body = new ReadableStream({ pull: (stream) => this.#pull(stream), cancel: () => this.end() }, {
-      highWaterMark: 0,
-    });
+    this.#bytes = bytes;
+    this.#add(encodeText(`id: ${startId}\n\n`));
+    this.body = new ReadableStream({
+      start: (output) => void (this.#output = output),
+      pull: (output) => this.#pull(output),
+      cancel: () => this.#discard(),
+    }, { highWaterMark: 0 });
   }
 
   /** Aborts when the stream ends. */
@@ -125,25 +139,41 @@ class EventStream {
     return this.#controller.signal;
   }
 
+  /** Whether the client has left a large event unread since the last keep-alive. */
+  get isStalled(): boolean {
+    return !this.#hasReadSinceKeepAlive && this.#size > MAX_BUFFERED;
+  }
+
+  /** Ends the stream after the events that wait. They no longer count, because nothing could release them. */
   end(): void {
+    if (this.signal.aborted) return;
+    for (const event of [...this.#sending, ...this.#queue]) this.#bytes.release(event);
     this.#controller.abort();
+    this.#wakeClient();
+    this.#wakeSource();
+  }
+
+  /** Ends the stream without the events that wait. */
+  abort(): void {
+    this.#discard();
+    this.#output?.error(new Error("Aborted a watch that the client stopped reading."));
   }
 
   keepAlive(line: string): void {
-    if (this.#buffer.length > MAX_BUFFERED) return;
-    this.#buffer += `${line}\nid: ${this.#lastId}\n\n`;
-    this.#wake();
+    this.#hasReadSinceKeepAlive = false;
+    if (this.#size <= MAX_BUFFERED) this.#add(encodeText(`${line}\nid: ${this.#lastId}\n\n`));
   }
 
   async pump(events: AsyncIterable<ServerEvent>): Promise<void> {
     try {
       for await (const { id, data } of events) {
+        if (this.signal.aborted) break;
         if (id !== undefined) this.#lastId = id;
         if (data === undefined) continue;
-        if (id !== undefined) this.#buffer += `id: ${id}\n`;
-        this.#buffer += `data: ${data.replaceAll(/\r\n|\r|\n/g, "\ndata: ")}\n\n`;
-        this.#wake();
-        while (this.#buffer.length > MAX_BUFFERED && !this.signal.aborted) await this.#sleep();
+        this.#add(this.#bytes.encode(id, data));
+        while (this.#size > MAX_BUFFERED && !this.signal.aborted) {
+          await new Promise<void>((resolve) => this.#wakeSource = resolve);
+        }
         if (this.signal.aborted) break;
       }
     } catch {
@@ -152,19 +182,37 @@ class EventStream {
     this.end();
   }
 
-  async #pull(stream: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
-    if (this.#buffer === "" && !this.signal.aborted) await this.#sleep();
-    if (!this.isAllowed()) {
-      this.#buffer = "";
-      this.end();
-    }
-    if (this.#buffer !== "") stream.enqueue(ENCODER.encode(this.#buffer));
-    else stream.close();
-    this.#buffer = "";
-    this.#wake();
+  #add(event: Bytes): void {
+    this.#queue.push(event);
+    this.#size += event.length;
+    this.#bytes.hold(event);
+    this.#wakeClient();
   }
 
-  #sleep(): Promise<void> {
-    return new Promise((resolve) => this.#wake = resolve);
+  #discard(): void {
+    this.end();
+    this.#queue = [];
+    this.#sending = [];
+  }
+
+  /** The server asks for more once it has sent the previous chunk. */
+  async #pull(output: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
+    this.#hasReadSinceKeepAlive = true;
+    for (const event of this.#sending) {
+      this.#size -= event.length;
+      if (!this.signal.aborted) this.#bytes.release(event);
+    }
+    this.#sending = [];
+    this.#wakeSource();
+    if (this.#queue.length === 0 && !this.signal.aborted) {
+      await new Promise<void>((resolve) => this.#wakeClient = resolve);
+    }
+    if (!this.isAllowed()) this.#discard();
+    if (this.#queue.length === 0) return output.close();
+    // Small events are joined. A large one is sent as it is, so that no stream has its own copy.
+    const large = this.#queue.findIndex(({ length }) => length > MAX_SMALL_EVENT_BYTES);
+    this.#sending = this.#queue.splice(0, large < 0 ? Infinity : Math.max(large, 1));
+    const chunk = this.#sending.length === 1 ? this.#sending[0] : concatBytes(this.#sending);
+    output.enqueue(chunk as Uint8Array<ArrayBuffer>);
   }
 }

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
 import { keepAccepting } from "../platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
 import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
+import { type LeanConnection, LeanServer } from "./lean_connection.ts";
+import { answerNodeRequest, MAX_HEADER_BYTES } from "./node_request.ts";
 
 /** A bound port and its connections. */
 export interface HttpListener {
@@ -26,17 +26,21 @@ export interface ListenOptions extends HostAndPort, ConnectionOptions {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
+  /** In Deno, further connections without TLS are served more slowly, in less memory. Default: no limit. */
+  readonly maxNativeConnections?: number | undefined;
 }
 
 /** Binds a port with the fastest listener of this runtime. In Deno, it throws if that fails. */
 export function listenHttp(options: ListenOptions, handler: (request: Request) => Promise<Response>): HttpListener {
   const serve = findServeConnection();
   if (serve === undefined) return serveInNode(options, handler);
-  const { cert, hostname, key = "", port } = options;
+  const { cert, hostname, key = "", maxNativeConnections = Infinity, port } = options;
   const listener = cert === undefined
     ? Deno.listen({ hostname, port })
     : Deno.listenTls({ hostname, port, cert, key, alpnProtocols: ["h2", "http/1.1"] });
-  const connections = new Set<DenoConnection>();
+  const connections = new Set<DenoConnection | LeanConnection>();
+  let nativeCount = 0;
+  let lean: LeanServer | undefined;
   const failure = Promise.withResolvers<never>();
   let isListening = true;
   const accept = async (): Promise<void> => {
@@ -45,9 +49,16 @@ export function listenHttp(options: ListenOptions, handler: (request: Request) =
         CLIENT_GONE.has(error.code) ? null : Promise.reject(error)
       );
       if (accepted === null) continue;
-      const connection = new DenoConnection(serve, accepted, handler, options, failure.reject);
+      const isNative = nativeCount < maxNativeConnections || cert !== undefined;
+      const connection = isNative
+        ? new DenoConnection(serve, accepted, handler, options, failure.reject)
+        : (lean ??= new LeanServer(handler, options)).serve(accepted as Deno.TcpConn);
       connections.add(connection);
-      void connection.closed.then(() => connections.delete(connection));
+      if (isNative) nativeCount++;
+      void connection.closed.then(() => {
+        connections.delete(connection);
+        if (isNative) nativeCount--;
+      });
     }
   };
   const finished = accept().catch((error) => isListening ? Promise.reject(error) : undefined);
@@ -65,9 +76,6 @@ export function listenHttp(options: ListenOptions, handler: (request: Request) =
   };
 }
 
-/** Matches Deno's limit. It includes the request line, which may hold a long key. */
-const MAX_HEADER_BYTES = 400_000;
-
 /** The listener for every runtime. */
 export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
@@ -75,8 +83,7 @@ export function serveInNode(
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
     response.once("close", () => server.listening || server.closeIdleConnections());
-    // Writing fails if the client has disconnected.
-    handleRequest(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
+    answerNodeRequest(request, response, (request) => handler(request).catch(onError));
   };
   const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
@@ -107,26 +114,4 @@ export function serveInNode(
       }),
     destroy: () => sockets.forEach((socket) => socket.destroy()),
   };
-}
-
-async function handleRequest(
-  incoming: IncomingMessage,
-  outgoing: ServerResponse,
-  handler: (request: Request) => Promise<Response>,
-): Promise<void> {
-  const { method = "GET", url = "/", headers } = incoming;
-  const disconnected = new AbortController();
-  outgoing.once("close", () => disconnected.abort());
-  const target = url.startsWith("/") ? `http://${headers.host ?? "localhost"}${url}` : url;
-  const request = new Request(target, {
-    method,
-    headers: Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]),
-    signal: disconnected.signal,
-    ...method === "GET" || method === "HEAD" ? {} : { body: Readable.toWeb(incoming), duplex: "half" },
-  });
-  Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
-  const { status, headers: own, body } = await handler(request);
-  outgoing.writeHead(status, Object.fromEntries(own));
-  if (body === null) outgoing.end();
-  else await pipeline(body, outgoing);
 }

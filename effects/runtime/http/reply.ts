@@ -1,6 +1,6 @@
 // Constructors for HTTP responses.
 import type { Bytes } from "../../../core/entry.ts";
-import type { HttpProblem } from "./http_problem.ts";
+import { type HttpProblem, problem } from "./http_problem.ts";
 
 /**
  * Sent with every response: caches must not serve stale values, and browsers must not render a stored value as HTML.
@@ -49,6 +49,8 @@ export function emptyReply(status: 201 | 204 = 204): Response {
 export function notModifiedReply(): Response {
   return new Response(null, { status: 304, headers: COMMON_HEADERS });
 }
+
+export const CLOSING: HttpProblem = problem(503, "Unhealthy", "Cannot serve requests: the server is closing.");
 
 export function problemReply({ status, error, headers }: HttpProblem): Response {
   return new Response(JSON.stringify({ error }), { status, headers: { ...JSON_HEADERS, ...headers } });

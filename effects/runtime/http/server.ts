@@ -9,10 +9,10 @@ import { isInstance } from "../realm.ts";
 import type { Address } from "../storage/storage.ts";
 import { formatAddress, parseAddress } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";
-import { type ConnectionOptions, findServeConnection, NativeServerFailure } from "./deno_connection.ts";
+import { findServeConnection, NativeServerFailure } from "./deno_connection.ts";
 import type { HttpService } from "./front_end.ts";
 import { INTERNAL_ERROR } from "./http_problem.ts";
-import { type HttpListener, listenHttp } from "./listeners.ts";
+import { type HttpListener, listenHttp, type ListenOptions } from "./listeners.ts";
 import { problemReply } from "./reply.ts";
 import { currentOf, type ServerCertificate } from "./server_certificate.ts";
 
@@ -40,7 +40,7 @@ export function serveHttp(
   handler: (request: Request) => Promise<Response>,
   parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
 ): Either<Problem, HttpServer> {
-  const { clock, idleMs, listen, logger, tls } = parts;
+  const { clock, idleMs, listen, logger, maxNativeConnections, tls } = parts;
   const parsed = parseAddress(listen);
   if (E.isLeft(parsed)) return cannotListen(listen, parsed.left);
   const at = parsed.right;
@@ -54,7 +54,7 @@ export function serveHttp(
     if ("Deno" in globalThis && findServeConnection() === undefined) {
       logFallback(logger, "it is missing or has changed");
     }
-    return listenHttp({ ...options, idleMs }, handler);
+    return listenHttp({ ...options, idleMs, maxNativeConnections }, handler);
   };
   try {
     return E.right(
@@ -77,7 +77,7 @@ function logFallback(logger: Logger, reason: string): void {
 
 type Serve = (port: number, isClosed: () => boolean) => HttpListener;
 
-interface RunningParts extends Pick<ConnectionOptions, "idleMs"> {
+interface RunningParts extends Pick<ListenOptions, "idleMs" | "maxNativeConnections"> {
   readonly listen: Address;
   /** Absent if the routes have neither watches nor request bodies. */
   readonly service?: Pick<HttpService, "admission" | "streams">;

@@ -35,6 +35,8 @@ export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRule
   readonly tls?: ServerCertificate | (() => ServerCertificate);
   /** Whether a new watch may be opened. Default: always. */
   readonly hasRoom?: () => boolean;
+  /** Large request bodies wait while those that are being handled have this size. Default: none waits. */
+  readonly maxActiveBodyBytes?: number;
   /** The election timeout, if the members run a program that may block. RaftKV runs none, so its `/ready` stays strict. */
   readonly blockingElectionMs?: number | undefined;
 }
@@ -82,10 +84,10 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   httpMetrics: HttpMetrics,
 ): NodeService<Node, Limits> {
   const { clock, dataDir, hasRoom, limits, metrics, node, tls, token, tracer } = options;
-  const admission = new Admission(limits, clock);
+  const admission = new Admission(limits, clock, options.maxActiveBodyBytes);
   const replies = new LargeReplies(limits, clock);
   const tokens = { ...options, token: token ?? (() => O.none) };
-  const streams = new EventStreams(node, clock, limits.maxWatchers, tokens, undefined, hasRoom);
+  const streams = new EventStreams(node, clock, limits.maxWatchers, tokens, undefined, hasRoom, limits.maxUnreadSize);
   let reason: StopReason | undefined;
   node.stopped.then((stopped) => void (reason = stopped));
   const service: NodeService<Node, Limits> = {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Deadlines } from "../../../effects/runtime/http/admission.ts";
+import { Deadlines } from "../../../effects/runtime/http/deadlines.ts";
 import { ManualClock } from "./manual_clock.ts";
 
 Deno.test("deadlines expire in order and share one timer", () => {

@@ -96,3 +96,40 @@ Deno.test("a stream ends when its token is replaced", async () => {
   await clock.advance(5_000);
   assertEquals([await next(), streams.size], [undefined, 0]);
 });
+
+/** A stream that sends a large event of `source`, after the first read. */
+function watcherOf(streams: EventStreams, source: object, onEncode = () => {}) {
+  const data = { source, form: "text", text: () => (onEncode(), "x".repeat(50_000)) };
+  async function* listen(signal: AbortSignal): AsyncGenerator<ServerEvent> {
+    yield { id: "8", data };
+    yield* silence(signal);
+  }
+  return right(streams.reply(REQUEST, "7", listen)).body!.getReader();
+}
+
+Deno.test("an event is encoded once, and all streams send the same bytes", async () => {
+  const { clock, node } = subject();
+  const [streams, source] = [new EventStreams(node, clock, 3), {}];
+  let encoded = 0;
+  const readers = [source, source, {}].map((one) => watcherOf(streams, one, () => void encoded++));
+  const chunks = await Promise.all(readers.map((reader) => reader.read().then(() => reader.read())));
+  assertEquals([encoded, chunks[0].value === chunks[1].value, chunks[0].value], [2, true, chunks[2].value]);
+  streams.close();
+});
+
+Deno.test("only clients that have stopped reading are dropped, and only while distinct events exceed the limit", async () => {
+  for (const [sources, left] of [[Array(5).fill({}), 6], [[{}, {}, {}, {}, {}], 3]] as const) {
+    const { clock, node } = subject();
+    const streams = new EventStreams(node, clock, 6, undefined, undefined, undefined, 120_000);
+    const reading = watcherOf(streams, {});
+    void (async () => {
+      while (!(await reading.read()).done);
+    })();
+    for (const source of sources) watcherOf(streams, source).closed.catch(() => {});
+    await clock.advance(9_000);
+    assertEquals(streams.size, 6);
+    await clock.advance(30_000);
+    assertEquals(streams.size, left);
+    streams.close();
+  }
+});

@@ -79,13 +79,15 @@ async function* changesAfter(
       change.type === "Deleted"
     );
     const changes = event.type === "Applied" ? [...expired, ...keyChanges(event)] : expired;
+    // Watchers of a recent entry get the same objects, even if each has its own event.
+    const source = event.type === "Applied" ? event.command : event.expired ?? event;
     const isResumed = index === from.index && (epoch ?? 0) === (from.epoch ?? 0);
     for (let part = isResumed ? from.part ?? 0 : 0; part < changes.length;) {
       const change = changes[part++];
       const id = formatEventId({ index, epoch, part: part < changes.length ? part : undefined });
-      yield matchesFilter(change, filter)
-        ? { id, data: formatChange(change, event.time, filter, part <= expired.length) }
-        : { id };
+      const isExpiry = part <= expired.length;
+      const text = (): string => formatChange(change, event.time, filter, isExpiry);
+      yield matchesFilter(change, filter) ? { id, data: { source, form: filter.encoding, text } } : { id };
     }
   }
 }
