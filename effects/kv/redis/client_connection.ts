@@ -9,7 +9,7 @@ import { isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
-import { closeGracefully, ReadAhead, type Socket } from "./socket.ts";
+import { closeGracefully, LINGER_MS, ReadAhead, type Socket } from "./socket.ts";
 
 /** A client that reads nothing for this long may still be sending its pipeline. */
 const NOT_READING_MS = 250;
@@ -39,6 +39,7 @@ export class Connection {
   #pausedAt: number | undefined;
   #wasDropped = false;
   #cancelReadCheck: Cancel | undefined;
+  #cancelLinger: Cancel | undefined;
   #wake: () => void = () => {};
 
   constructor(socket: Socket, context: CommandContext, { commands, flusher, logger, time }: {
@@ -103,6 +104,7 @@ export class Connection {
     this.#context.server.requests.update(this);
     this.#unread.sent(this);
     this.#endReadCheck(); // Its replies are no longer counted, so it must stay within its own limit.
+    this.#cancelLinger?.();
     this.#socket.close();
     this.#leave();
     this.#putBackUnsent();
@@ -216,7 +218,15 @@ export class Connection {
     this.#reportMemory();
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();
-    else this.#wake();
+    else if (this.#handler.shouldHangUp && this.#isDone()) this.#hangUp();
+    this.#wake();
+  }
+
+  /** The read loop may be waiting for input. It ends when the client closes its side, or else after the linger time. */
+  #hangUp(): void {
+    if (this.#closed || this.#cancelLinger !== undefined) return;
+    this.#cancelLinger = this.#context.server.clock.after(LINGER_MS, () => this.close());
+    this.#socket.closeWrite().catch(() => this.close());
   }
 
   #endBlocking(why: "closed" | "full"): void {

@@ -67,6 +67,10 @@ function rejected({ reason, leader, message }: ProposalRejected, clientAddress: 
   return O.isSome(where) ? error(`NOTLEADER ${id} ${where.value}`) : failure(`REJECTED ${reason}`);
 }
 
+export function isNoLeader({ text }: ErrorReply): boolean {
+  return text.startsWith("REJECTED NoLeader");
+}
+
 /** Whether a call changed nothing because the calls before it had used up the memory of their log entry. */
 export function isLeftOver(reply: RespReply): boolean {
   return reply.type === "Error" && LEFT_OVER.test(reply.text);

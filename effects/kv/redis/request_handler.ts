@@ -5,6 +5,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { allows, lackOf, type Rights } from "../../runtime/http/token.ts";
+import { hasLostMajority } from "../../runtime/node/contract/leaderless.ts";
 import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from "../engine/command_table.ts";
 import { unknownCommand, unknownSubcommand, wrongArity } from "../engine/errors.ts";
 import { error, type ErrorReply, NOTHING, OK, type RespReply, sizeOfReply } from "../engine/reply.ts";
@@ -16,7 +17,14 @@ import { type Action, answer, type Put, type PutBack, type ReadAction } from "./
 import { type RequestMemory, SMALL_REPLY_BYTES } from "./client_memory.ts";
 import { type Client, isQueued, isSubscribed, tooManyWords } from "./client_state.ts";
 import type { CommandContext, CommandSpec, ServerContext } from "./context.ts";
-import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR, isLeftOver, NO_AUTH, withDiagnostics } from "./error_replies.ts";
+import {
+  INTERNAL_READ_ERROR,
+  INTERNAL_WRITE_ERROR,
+  isLeftOver,
+  isNoLeader,
+  NO_AUTH,
+  withDiagnostics,
+} from "./error_replies.ts";
 import { ReplyWriter } from "./reply_writer.ts";
 import { RequestParser, type RespRequest } from "./request_parser.ts";
 
@@ -70,6 +78,11 @@ export class RequestHandler {
     return this.#pipeline.unanswered;
   }
 
+  /** Whether the connection must close once the started requests are answered. */
+  get shouldHangUp(): boolean {
+    return this.#pipeline.shouldHangUp;
+  }
+
   get memory(): RequestMemory {
     const { alone, unanswered, unansweredBytes } = this.#pipeline;
     const { transaction } = this.#context.client;
@@ -94,7 +107,7 @@ export class RequestHandler {
 
   #startAll(): Waiting {
     for (;;) {
-      if (this.#isClosing) return "nothing";
+      if (this.#isClosing || this.shouldHangUp) return "nothing";
       if (!this.#mayStart()) return "progress";
       const next = O.isSome(this.#held) ? this.#held : this.#next();
       if (O.isNone(next)) return "bytes";
@@ -307,6 +320,10 @@ export class Pipeline {
     return this.#replies.unansweredBytes;
   }
 
+  get shouldHangUp(): boolean {
+    return this.#replies.shouldHangUp;
+  }
+
   /** Whether a `RunAlone` action is in flight. */
   get alone(): boolean {
     return this.#kind === "alone";
@@ -464,6 +481,8 @@ const MAX_WRITTEN_SLOTS = 1_024; // Written slots are dropped in batches of this
 
 /** Writes replies in request order, whatever order they complete in. */
 export class ReplyOrder {
+  /** Set when a node that has lost its majority replies `NoLeader`. Clients look for another node only after a disconnect. */
+  shouldHangUp = false;
   readonly #writer: ReplyWriter;
   readonly #server: Pick<ServerContext, "clock" | "counters" | "node">;
   #slots: Slot[] = [];
@@ -526,6 +545,7 @@ export class ReplyOrder {
   #write(reply: RespReply, putBack?: PutBack): void {
     if (reply.type !== "Error") return this.#writer.write(reply, putBack);
     this.#server.counters.errorReplies++;
+    this.shouldHangUp ||= isNoLeader(reply) && hasLostMajority(this.#server.node.status());
     this.#writer.write(withDiagnostics(reply, this.#server));
   }
 }

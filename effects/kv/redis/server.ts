@@ -32,6 +32,7 @@ import { advertisedBy, type CommandSpec, newCounters, type RespCounters, type Se
 import { Flusher } from "./flusher.ts";
 import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
+import { SizedReads } from "./sized_reads.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { decodeOrThrow, type OptionTable } from "../../runtime/options/decode.ts";
@@ -90,18 +91,21 @@ const MAX_HANDSHAKES = 1_000;
 
 export class NodeListener implements Listener {
   readonly #at: HostAndPort;
-  readonly #server: Server = createServer(OPTIONS);
+  readonly #server: Server;
+  readonly #reads = new SizedReads();
   readonly #closing = new AbortController();
   /** The connections in their TLS handshake, oldest first. */
   readonly #handshakes = new Set<NetSocket>();
-  #connections: AsyncIterator<AcceptedSocket[]> = this.#next();
+  #connections: AsyncIterator<AcceptedSocket[]>;
   readonly listening: Promise<unknown>;
 
   constructor(at: HostAndPort, tls?: RespServerOptions["tls"], isSynchronous = false) {
     this.#at = at;
     const context = tls && secureContexts(tls);
+    this.#server = createServer({ ...OPTIONS, pauseOnConnect: context === undefined });
+    this.#connections = this.#next();
     this.#server.on("connection", (tcp: NetSocket) => {
-      if (context === undefined) this.#server.emit("accepted", new NodeSocket(tcp, tcp, tcp));
+      if (context === undefined) this.#server.emit("accepted", this.#startPlain(tcp));
       else this.#startTls(tcp, context());
     });
     this.listening = once(this.#server, "listening");
@@ -134,6 +138,15 @@ export class NodeListener implements Listener {
   /** Iterates over new connections until an accept fails. */
   #next(): AsyncIterator<AcceptedSocket[]> {
     return on(this.#server, "accepted", { signal: this.#closing.signal });
+  }
+
+  #startPlain(accepted: NetSocket): NodeSocket {
+    const tcp = this.#reads.adopt(accepted, OPTIONS, {
+      received: (chunk) => socket.received(chunk),
+      wanted: () => socket.wanted,
+    });
+    const socket: NodeSocket = new NodeSocket(tcp, tcp, tcp);
+    return socket;
   }
 
   #startTls(tcp: NetSocket, secureContext: SecureContext): void {
@@ -206,6 +219,8 @@ class NodeSocket implements AcceptedSocket {
   readonly #input: NetSocket;
   readonly #chunks: Bytes[] = [];
   readonly remoteAddr: HostAndPort;
+  /** The room of the waiting `read` that the input has not filled yet. */
+  wanted = 0;
   #error: Error | undefined;
   #wake: () => void = () => {};
 
@@ -213,14 +228,18 @@ class NodeSocket implements AcceptedSocket {
   constructor(tcp: NetSocket, stream: NetSocket, input: NetSocket) {
     [this.#tcp, this.#stream, this.#input] = [tcp, stream, input];
     this.remoteAddr = { hostname: tcp.remoteAddress ?? "unknown", port: tcp.remotePort ?? 0 };
-    stream.on("data", (chunk: Bytes) => {
-      if (this.#chunks.push(chunk) > 1) input.pause();
-      this.#wake();
-    });
+    stream.on("data", (chunk: Bytes) => this.received(chunk) || input.pause());
     for (const socket of new Set([tcp, stream])) {
       socket.on("error", (error) => this.#error ??= error);
       for (const event of ["end", "error", "close"]) socket.on(event, () => this.#wake());
     }
+  }
+
+  /** Returns whether there is room for more. */
+  received(chunk: Bytes): boolean {
+    this.wanted = Math.max(this.wanted - chunk.length, 0);
+    this.#wake();
+    return this.#chunks.push(chunk) < 2;
   }
 
   async read(into: Bytes): Promise<number | null> {
@@ -234,6 +253,7 @@ class NodeSocket implements AcceptedSocket {
       }
       if (this.#error !== undefined) throw this.#error;
       if (this.#stream.readableEnded || this.#stream.destroyed) return null;
+      this.wanted = into.length;
       this.#input.resume();
       await new Promise<void>((resolve) => this.#wake = resolve);
     }

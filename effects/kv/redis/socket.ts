@@ -14,7 +14,8 @@ export interface Socket {
   close(): void;
 }
 
-const LINGER_MS = 500;
+/** How long a connection stays open after the server has closed its sending side. */
+export const LINGER_MS = 500;
 
 export async function writeAll(socket: Socket, bytes: Bytes): Promise<void> {
   let written = await socket.write(bytes);

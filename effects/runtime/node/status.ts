@@ -6,6 +6,7 @@ import type { Node } from "../../../core/node.ts";
 import { contain } from "../logging/contain.ts";
 import { TIE_BREAKER_APP_VERSION } from "./state/cluster_record.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK } from "./contract/disk_reserve.ts";
+import { HAS_LOST_MAJORITY } from "./contract/leaderless.ts";
 import { leaderOf } from "./state/engine.ts";
 import type { RunningNode } from "./node.ts";
 import type { MemberStatus, Status } from "./contract/raft_node.ts";
@@ -45,6 +46,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       job: running.job.status(),
     }),
     ...running.disk.tightest && { [TIGHTEST_DISK]: running.disk.tightest, [DURABLE_BYTES]: running.disk.durableBytes },
+    ...running.requests.hasLostMajority && { [HAS_LOST_MAJORITY]: true },
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
     members: node.configuration.members.map((id) => {
       const known = memberStatus(id, node, system, peers?.get(id)?.connected ?? id === node.id);

@@ -1,7 +1,7 @@
 // CLUSTER, ROLE and WAIT. CLUSTER lets Redis Cluster clients discover all nodes and fail over between them.
 //
 // RaftKV appears as one shard whose master is the leader, or the queried node if no leader is known. Every node serves
-// every key, so there are no redirects.
+// every key, so there are no redirects. A node that has lost its majority reports no topology, so that clients ask another.
 //
 // CLUSTER NODES is omitted on purpose. StackExchange.Redis always sends it, and refuses cross-slot commands if it
 // succeeds.
@@ -10,6 +10,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { wait } from "../../../runtime/clock/clock.ts";
+import { hasLostMajority } from "../../../runtime/node/contract/leaderless.ts";
 import type { MemberStatus, Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
 import { NOT_AN_INTEGER } from "../../engine/errors.ts";
@@ -21,6 +22,7 @@ import { container } from "./container.ts";
 
 const NO_TIMEOUT = error("ERR timeout is not an integer or out of range");
 const NEGATIVE_TIMEOUT = error("ERR timeout is negative");
+const CLUSTER_DOWN = error("CLUSTERDOWN This node has had no leader for three election timeouts. Ask another node.");
 
 /** Caps the timeout, including the timeout 0. */
 const MAX_WAIT_MS = 60_000;
@@ -110,6 +112,7 @@ function subcommand(
     complexity: "O(N)",
     interpret(_, { server }): Action {
       const status = server.node.status();
+      if (name !== "info" && hasLostMajority(status)) return answer(CLUSTER_DOWN);
       return answer(reply(nodesOf(server, status), status));
     },
   };

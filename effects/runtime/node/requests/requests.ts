@@ -15,6 +15,9 @@ interface RequestsParts extends NodeContext {
 /** The typical length of an election in election timeouts, allowing for one failed round. */
 const TIMEOUTS_PER_ELECTION = 2;
 
+/** After this many election timeouts without a leader, the node is probably cut off, or a majority is down. */
+const LOST_MAJORITY_TIMEOUTS = 3;
+
 /** Rejections caused by the cluster's state and not by the request. */
 const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
   "NoLeader",
@@ -54,6 +57,11 @@ export class Requests {
     const { clock, engine, settings: { electionMs, requestTimeoutMs } } = this.#parts;
     const isQuorumLost = O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt > requestTimeoutMs;
     return isQuorumLost ? Math.min(requestTimeoutMs, TIMEOUTS_PER_ELECTION * electionMs) : requestTimeoutMs;
+  }
+
+  get hasLostMajority(): boolean {
+    const { clock, engine, settings: { electionMs } } = this.#parts;
+    return O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt >= LOST_MAJORITY_TIMEOUTS * electionMs;
   }
 
   /** Call on every tick. */
