@@ -49,6 +49,7 @@ import { describeFailedDepartures } from "./node/status.ts";
 import type { RaftNode } from "./node/contract/raft_node.ts";
 import { isSoleMember, takeOverAlone } from "./node/forming/sole_member.ts";
 import { reportMisplaced, reportOpened } from "./node/forming/start_over.ts";
+import { warnOfWildcards } from "./node/forming/wildcards.ts";
 import {
   checkSettings,
   type CompleteSettings,
@@ -161,6 +162,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
     E.flatMap(() => pipe(reducerOptions(complete), E.mapLeft(({ message }) => message))),
     E.mapLeft((message) => new StartFailure({ type: "Settings", message })),
   ));
+  warnOfWildcards(complete);
   const storage = orThrow(await openStorage(complete)());
   // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
   const running = orThrow(await closedUnlessStarted(storage, () => startOn(storage, complete, options, internal)())());
