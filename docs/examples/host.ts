@@ -18,7 +18,7 @@ import * as raft from "@raftfold/raftfold/core";
 import { startHost } from "@raftfold/raftfold/host";
 import { openFile } from "./host/file_storage.ts";
 import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
-import { bypassProxy, portOf, sendToPeer } from "./host/peers.ts";
+import { portOf, sendToPeer } from "./host/peers.ts";
 import { handle } from "./host/server.ts";
 
 const USAGE = "Usage: [SNAPSHOT_EVERY=ENTRIES] host.ts ID [--new] [--forward] [--record] [--numbered]";
@@ -38,7 +38,6 @@ async function main(): Promise<void> {
   const snapshotEvery = Deno.env.get("SNAPSHOT_EVERY");
   if (!(id >= 1 && Number(snapshotEvery ?? 1) >= 1)) throw new Error(USAGE);
   const forward = Deno.args.includes("--forward");
-  bypassProxy();
 
   // Listening comes before opening the file, so that a new node whose port is taken can be started with --new again.
   const started = Promise.withResolvers<KeyValueHost>();

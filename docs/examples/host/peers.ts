@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as Json from "fp-ts/lib/Json.js";
 import type { RunningHost } from "@raftfold/raftfold/host";
+import { openSender, type Sender } from "./web_socket.ts";
 
 /** Messages to a peer are dropped while its socket has this many unsent bytes. */
 const MAX_BUFFERED_BYTES = 10_000_000;
@@ -12,16 +13,8 @@ export function portOf(id: number): number {
   return Number(Deno.env.get(`PORT_${id}`) ?? 7100 + id);
 }
 
-/** Deno would send even WebSockets on loopback to HTTP_PROXY, where they would fail without an error. */
-export function bypassProxy(): void {
-  const names = ["NO_PROXY", "no_proxy"];
-  if (names.some((variable) => Deno.permissions.querySync({ name: "env", variable }).state !== "granted")) return;
-  const hosts = names.map((name) => Deno.env.get(name)).find(Boolean) ?? "";
-  if (hosts !== "*") Deno.env.set("NO_PROXY", `127.0.0.1,${hosts}`);
-}
-
 interface Connection {
-  readonly socket: WebSocket;
+  readonly socket: Sender;
   readonly createdAt: number;
   /** When the first message was sent since the peer was last heard. */
   waitingSince: number | null;
@@ -40,23 +33,23 @@ export function sendToPeer(to: number, json: unknown): void {
   }
   const { socket } = connection;
   connection.waitingSince ??= performance.now();
-  if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MAX_BUFFERED_BYTES) socket.send(text);
+  if (socket.bufferedAmount < MAX_BUFFERED_BYTES) socket.send(text);
 }
 
 function connect(to: number, firstText: string): Connection {
-  const socket = new WebSocket(`ws://127.0.0.1:${portOf(to)}/raft`);
-  socket.onopen = () => socket.send(firstText);
+  const socket = openSender(portOf(to), "/raft");
+  socket.send(firstText);
   return { socket, createdAt: performance.now(), waitingSince: performance.now() };
 }
 
 /** If a peer's machine vanishes or a firewall forgets the connection, TCP takes many minutes to notice. */
 function isDead({ socket, waitingSince }: Connection): boolean {
   const isSilent = waitingSince !== null && performance.now() - waitingSince > MAX_SILENCE_MS;
-  return isSilent || socket.readyState === WebSocket.CLOSING || socket.readyState === WebSocket.CLOSED;
+  return isSilent || socket.isClosed;
 }
 
 export function acceptPeer(request: Request, host: Pick<RunningHost, "receive">): Response {
-  const { response, socket } = Deno.upgradeWebSocket(request);
+  const { response, socket } = Deno.upgradeWebSocket(request, { idleTimeout: 0 }); // the sender answers no pings
   let isNew = true;
   socket.onmessage = ({ data }) => {
     const json = Json.parse(data);
