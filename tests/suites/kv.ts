@@ -57,6 +57,7 @@ import "../kv/redis/request_parser_test.ts";
 import "../kv/redis/restricted_test.ts";
 import "../kv/redis/scripts_test.ts";
 import "../kv/redis/server_test.ts";
+import "../kv/redis/sized_reads_test.ts";
 import "../kv/redis/transactions_test.ts";
 import "../kv/redis/upgrade_test.ts";
 import "../kv/serve/announced_addresses_test.ts";
