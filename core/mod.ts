@@ -124,7 +124,8 @@
  *
  * `etcd_quirks.ts` lets old recordings replay, and `root_exports.ts` lists the names for the root entry point. The
  * directories `forming/`, `leadership/`, `disk/` and `marks/` are not part of `step`: they hold the pure decisions of a
- * running node about who is a member, who should lead, what a disk allows and whether its history has changed.
+ * running node about who is a member, who should lead, what a disk allows and whether its history has changed. `writes/`
+ * decides about writes that wait or come too late, and `host/` holds the decisions of `startHost`.
  *
  * @module
  */
