@@ -192,7 +192,7 @@ test("a rename that a reader blocks, as on SMB, names that cause instead of the 
   };
   try {
     const { message } = await assertRejects(() => reopen(path, [vote(1), snapshot(1, "state")]), Error, "has it open");
-    assertNotMatch(message, /user/);
+    assertNotMatch(message.replaceAll(path, "PATH"), /user/);
   } finally {
     fs.renameSync = renameSync;
   }
