@@ -8,6 +8,8 @@ import type { RequestLimits } from "./limits.ts";
 const MAX_SMALL_BYTES = 8_192;
 /** A body that takes longer to arrive loses its turn, and continues without one. So a slow client does not hold up the line. */
 const MAX_RECEIVE_MS = 1_000;
+/** The same time while no body has arrived. The server is then idle, so it is not the cause of the delay. */
+const MAX_IDLE_RECEIVE_MS = 100;
 /** A line up to this length is short. As many bodies are then handled at once, so a usual load does not wait. */
 const MAX_SHORT_LINE = 64;
 
@@ -25,9 +27,12 @@ export class BodyLine {
   readonly #limits: Limits;
   readonly #waits: Deadlines;
   readonly #receipts: Deadlines;
+  readonly #idleReceipts: Deadlines;
   /** Oldest first. */
   readonly #waiting = new Set<{ readonly bytes: number; begin(): void }>();
+  /** The bodies that have a turn, and those of them that have arrived. arrivedCount <= activeCount. */
   #activeCount = 0;
+  #arrivedCount = 0;
   #activeBytes = 0;
 
   /**
@@ -39,6 +44,7 @@ export class BodyLine {
     this.#limits = limits;
     this.#waits = new Deadlines(clock, limits.bodyTimeoutMs);
     this.#receipts = new Deadlines(clock, MAX_RECEIVE_MS);
+    this.#idleReceipts = new Deadlines(clock, MAX_IDLE_RECEIVE_MS);
   }
 
   /** Resolves when a body of `bytes` may be read. Returns null if it needs no turn. */
@@ -60,19 +66,27 @@ export class BodyLine {
   close(): void {
     this.#waits.close();
     this.#receipts.close();
+    this.#idleReceipts.close();
   }
 
   #begin(bytes: number): Turn {
-    let hasEnded = false;
+    let phase: "receiving" | "arrived" | "ended" = "receiving";
     const end = (): void => {
-      if (hasEnded) return;
-      hasEnded = true;
-      received();
+      if (phase === "ended") return;
+      if (phase === "arrived") this.#arrivedCount--;
+      phase = "ended";
+      for (const cancel of timers) cancel();
       this.#activeCount--;
       this.#activeBytes -= bytes;
       this.#advance();
     };
-    const received = this.#receipts.start(end);
+    const received = (): void => {
+      if (phase !== "receiving") return;
+      phase = "arrived";
+      for (const cancel of timers) cancel();
+      this.#arrivedCount++;
+    };
+    const timers = [this.#receipts.start(end), this.#idleReceipts.start(() => this.#arrivedCount === 0 && end())];
     this.#activeCount++;
     this.#activeBytes += bytes;
     return { received, end };

@@ -28,11 +28,7 @@ export class LeanServer {
   constructor(handler: Handler, { isClosed, onError }: ConnectionOptions) {
     this.#handler = (request) =>
       isClosed?.() ? Promise.resolve(problemReply(CLOSING)) : handler(request).catch(onError);
-    this.#http1 = createServer({ maxHeaderSize: MAX_HEADER_BYTES, keepAliveTimeout: 0 }, (request, response) => {
-      this.#connections.get(request.socket)?.answer(request, response, this.#handler);
-    });
-    // Unlike Node, Deno closes each connection after its first response unless the server claims to listen.
-    Object.defineProperty(this.#http1, "listening", { value: true });
+    this.#http1 = this.#createHttp1();
   }
 
   serve(socket: Deno.TcpConn): LeanConnection {
@@ -43,18 +39,41 @@ export class LeanServer {
   }
 
   async #start(connection: LeanConnection): Promise<void> {
-    const server = await connection.isHttp2() ? await this.#http2(connection) : this.#http1;
-    if (!connection.stream.destroyed) server.emit("connection", connection.stream);
+    const start = await connection.readStart(HTTP2_START.length);
+    const isHttp2 = start.startsWith(HTTP2_START);
+    const server = isHttp2 ? await this.#createHttp2(connection) : this.#http1;
+    if (connection.stream.destroyed) return;
+    connection.stream.push(Buffer.from(isHttp2 ? start : withStrictHead(start), "latin1"));
+    server.emit("connection", connection.stream);
+  }
+
+  #createHttp1(): Emitter {
+    const options = { maxHeaderSize: MAX_HEADER_BYTES, keepAliveTimeout: 0, requireHostHeader: false };
+    const answer = (request: IncomingMessage, response: ServerResponse): void =>
+      this.#connections.get(request.socket)?.answerInOrder(request, response, this.#handler);
+    const server = createServer(options, answer).on("checkExpectation", answer);
+    // Unlike Node, Deno closes each connection after its first response unless the server claims to listen.
+    return Object.defineProperty(server, "listening", { value: true });
   }
 
   /** A request of HTTP/2 does not reveal its socket, so each such connection has its own server. */
-  async #http2(connection: LeanConnection): Promise<Emitter> {
+  async #createHttp2(connection: LeanConnection): Promise<Emitter> {
     const http2 = await import("node:http2");
     return http2.createServer((request, response) =>
       // These classes imitate those of `node:http`.
       connection.answer(request as unknown as IncomingMessage, response as unknown as ServerResponse, this.#handler)
     );
   }
+}
+
+/**
+ * The native server accepts handwritten requests, such as a probe by `printf | nc`, and `node:http` does not. This adds the
+ * carriage returns and encodes the target's raw bytes. It changes only a head that is complete in `start`.
+ */
+function withStrictHead(start: string): string {
+  const encoded = (line: string): string =>
+    line.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`);
+  return start.replace(/^.*?\n\r?\n/s, (head) => head.replace(/\r?\n/g, "\r\n").replace(/^.*/, encoded));
 }
 
 export class LeanConnection {
@@ -64,6 +83,7 @@ export class LeanConnection {
   readonly #socket: Deno.TcpConn;
   #buffer: Uint8Array | null = null;
   #requests = 0;
+  #lastAnswer: Promise<unknown> = Promise.resolve();
   #isDraining = false;
 
   constructor(socket: Deno.TcpConn) {
@@ -82,17 +102,23 @@ export class LeanConnection {
     this.closed = new Promise((resolve) => this.stream.once("close", resolve));
   }
 
-  /** Reads the start of the input, and leaves it in the stream. Rejects if the client disconnects before. */
-  async isHttp2(): Promise<boolean> {
+  /** Reads at least `length` bytes as Latin-1, before the stream is used. Rejects if the client disconnects before. */
+  async readStart(length: number): Promise<string> {
     this.#socket.setNoDelay(true);
     let start = Buffer.alloc(0);
-    while (start.length < HTTP2_START.length) {
+    while (start.length < length) {
       const bytes = await this.#read();
       if (bytes === null) throw new Error("The connection has ended before its first request.");
       start = Buffer.concat([start, bytes]);
     }
-    this.stream.push(start);
-    return start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START;
+    return start.toString("latin1");
+  }
+
+  /** `node:http` reports pipelined requests at once, but each must see the effects of the earlier ones. */
+  answerInOrder(request: IncomingMessage, response: ServerResponse, handler: Handler): void {
+    const previous = this.#lastAnswer;
+    this.#lastAnswer = new Promise((resolve) => response.once("close", resolve));
+    this.answer(request, response, (given) => previous.then(() => handler(given)));
   }
 
   answer(request: IncomingMessage, response: ServerResponse, handler: Handler): void {

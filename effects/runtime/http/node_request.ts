@@ -44,11 +44,12 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   let chunks: AsyncIterator<Uint8Array> | undefined;
   return new ReadableStream({
     async pull(body): Promise<void> {
-      const { done, value } = await (chunks ??= incoming[Symbol.asyncIterator]()).next();
+      const { done, value } = await (chunks ??= incoming.iterator({ destroyOnReturn: false })).next();
       if (done) body.close();
       else body.enqueue(value);
     },
-    cancel: () => void incoming.destroy(),
+    // The connection stays open for the response, such as one that refuses the body.
+    cancel: () => void chunks?.return?.().then(() => incoming.resume(), () => {}),
   }, { highWaterMark: 0 });
 }
 

@@ -29,3 +29,8 @@ Deno.test("a client that sends its body slowly loses its turn, and one that wait
   turns[4].received();
   assertEquals([await after(28_999), await after(1)], [5, 6]);
 });
+
+Deno.test("uploads that have all paused hold up the line only briefly", async () => {
+  const { after } = await lineOf(6, 1_000_000);
+  assertEquals([await after(99), await after(1)], [4, 6]);
+});

@@ -1,5 +1,6 @@
 // The connections beyond `maxNativeConnections` behave like the native ones.
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { setImmediate } from "node:timers";
 import { listenHttp } from "../../../effects/runtime/http/listeners.ts";
 import { streamReply, textReply } from "../../../effects/runtime/http/reply.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
@@ -87,4 +88,43 @@ test("a lean connection stays open, also after a body that was not read, and ans
     }
   }
   assertEquals(received.match(/<.>/g), ["<a>", "<b>", "<c>"]);
+});
+
+/** Sends `text` at once, and returns what arrives until it ends with `end`. */
+async function exchange({ listener }: ReturnType<typeof serve>, text: string, end: string): Promise<string> {
+  using connection = await Deno.connect(listener.addr);
+  await connection.writable.getWriter().write(new TextEncoder().encode(text));
+  let received = "";
+  for await (const chunk of connection.readable.values({ preventCancel: true })) {
+    if ((received += new TextDecoder().decode(chunk)).endsWith(end)) break;
+  }
+  return received;
+}
+
+test("a lean connection starts a pipelined request only after the previous one", async () => {
+  const events: string[] = [];
+  await using server = serve(async ({ url }) => {
+    events.push(`start ${url.at(-1)}`);
+    await new Promise((resolve) => setImmediate(resolve));
+    events.push(`end ${url.at(-1)}`);
+    return textReply(`<${url.at(-1)}>`, "text/plain");
+  });
+  await exchange(server, "GET /a HTTP/1.1\r\nHost: x\r\n\r\nGET /b HTTP/1.1\r\nHost: x\r\n\r\n", "<b>");
+  assertEquals(events, ["start a", "end a", "start b", "end b"]);
+});
+
+test("a lean connection answers handwritten requests, and one whose body the handler cancels", async () => {
+  await using server = serve(async ({ body }) => {
+    const reader = body?.getReader();
+    await reader?.read().then(() => reader.cancel());
+    return textReply("<ok>", "text/plain");
+  });
+  const requests = [
+    "GET / HTTP/1.0\n\n",
+    "GET / HTTP/1.1\r\n\r\n",
+    "GET /grüß HTTP/1.1\r\nHost: x\r\n\r\n",
+    "GET / HTTP/1.1\r\nHost: x\r\nExpect: other\r\n\r\n",
+    "PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n",
+  ];
+  for (const request of requests) assertMatch(await exchange(server, request, "<ok>"), /^HTTP\/1.1 200/, request);
 });
