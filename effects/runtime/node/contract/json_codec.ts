@@ -4,6 +4,10 @@ import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import type { Codec } from "./state_machine.ts";
 
+const ENCODER = new TextEncoder();
+const LENIENT_DECODER = new TextDecoder();
+const STRICT_DECODER = new TextDecoder("utf-8", { fatal: true });
+
 /**
  * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes.
  *
@@ -20,18 +24,17 @@ import type { Codec } from "./state_machine.ts";
  * @category State machines
  */
 export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
-  const [encoder, decoder] = [new TextEncoder(), new TextDecoder("utf-8", { fatal: true })];
   return {
     mediaType: "application/json",
     encode(value) {
       const text = JSON.stringify(type.encode(value));
       if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
-      return encoder.encode(text);
+      return ENCODER.encode(text);
     },
     decode(bytes) {
       let parsed: unknown;
       try { // `E.tryCatch` would allocate a closure for every command on every node
-        if (bytes.length > 0) parsed = JSON.parse(decoder.decode(bytes));
+        if (bytes.length > 0) parsed = JSON.parse(decodeUtf8(bytes));
       } catch (error) {
         return E.left(String(error));
       }
@@ -39,6 +42,12 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
       return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
     },
   };
+}
+
+/** Throws for invalid UTF-8. In Deno, the strict decoder takes over twice as long, so it gets only what may be invalid. */
+function decodeUtf8(bytes: Uint8Array): string {
+  const text = LENIENT_DECODER.decode(bytes);
+  return text.includes("\ufffd") ? STRICT_DECODER.decode(bytes) : text;
 }
 
 /**
