@@ -10,14 +10,10 @@ export function linksIn(page: string): readonly string[] {
   return Array.from(withoutCode(page).matchAll(/\]\((?!https?:)([^)\s]+)\)/g), ([, link]) => link);
 }
 
-/** The anchors of a page's headings, and those that `<a id="…">` keeps for sections that have moved. */
-export function anchorsIn(page: string): readonly string[] {
-  const text = withoutCode(page);
+/** The anchors of a page's headings. */
+function anchorsIn(page: string): readonly string[] {
   const anchorOf = (heading: string): string => heading.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");
-  return [
-    ...Array.from(text.matchAll(/^#+ (.*)/gm), ([, heading]) => anchorOf(heading)),
-    ...Array.from(text.matchAll(/<a id="([^"]+)"/g), ([, id]) => id),
-  ];
+  return Array.from(withoutCode(page).matchAll(/^#+ (.*)/gm), ([, heading]) => anchorOf(heading));
 }
 
 /** Whether the file exists, and has the anchor if the URL names one. */

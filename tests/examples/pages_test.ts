@@ -1,6 +1,7 @@
 /** Checks the manual's links, imports and certificate recipe. `tests/installing/jsr_test.ts` runs its examples from a user's project. */
-import { assertEquals, assertNotMatch } from "@std/assert";
+import { assertEquals, assertGreater, assertNotMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { readdirSync } from "node:fs";
 import { posix } from "node:path";
 import { landingTest } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
@@ -9,6 +10,8 @@ import { readExamples, readPages, ROOT } from "./manual.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runProcess } from "../support/process.ts";
 
+const CITATION = /docs\/[\w/-]+\.md(?:#[a-z0-9-]+)?/g;
+
 describe("the manual", { ignore: !isGranted("read") }, () => {
   it("has no example that imports a repository path", () => {
     for (const { place, code } of readExamples()) assertNotMatch(code, / from "\./, place);
@@ -16,6 +19,16 @@ describe("the manual", { ignore: !isGranted("read") }, () => {
 
   it("links only to files and headings that exist", () => {
     assertEquals(readLinks().filter(({ url }) => !resolves(url)).map(({ place }) => place), []);
+  });
+
+  it("has every page and heading that the source and the example files cite", () => {
+    const cited = ["core", "effects", "docs/deploy", "docs/examples"].flatMap((directory) =>
+      readdirSync(new URL(directory, ROOT), { recursive: true, withFileTypes: true })
+        .filter((file) => file.isFile() && !file.parentPath.includes("node_modules"))
+        .flatMap((file) => Deno.readTextFileSync(`${file.parentPath}/${file.name}`).match(CITATION) ?? [])
+    );
+    assertGreater(cited.length, 0);
+    assertEquals([...new Set(cited)].filter((path) => !resolves(new URL(path, ROOT))), []);
   });
 
   it("links from a published page only to files that are published with it", () => {
