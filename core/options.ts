@@ -164,11 +164,10 @@ function withDefaults(settings: Partial<Options>): Required<Options> {
  * @category Reducer
  */
 export function options(settings: Partial<Options> = {}): Either<OptionsError, Options> {
-  const all: Options = {
-    ...DEFAULT_OPTIONS,
+  const all: Options = withDefaults({
     ...settings,
     ...readsAsOff(settings?.disableConfChangeValidation) && { disableConfChangeValidation: false },
-  };
+  });
   const invalid = (option: keyof Options, requirement: string): Either<OptionsError, Options> =>
     E.left({ type: "OptionsError", option, message: `${option} must be ${requirement}, got ${String(all[option])}` });
   for (const option of ["heartbeatTick", "electionTick", "maxInflightMsgs"] as const) {

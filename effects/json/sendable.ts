@@ -63,10 +63,14 @@ export const HEADER: FieldsOf<Header> = {
   term: required(nonNegativeInteger),
 };
 
+export function isSendableType(type: MessageType): type is Sendable["type"] {
+  return isPeerType(type) || type === "Persisted";
+}
+
 export function sendableCodecs(dialect: JsonDialect): CodecsOf<Sendable> {
   const kinds = sendableKinds(dialect);
   const variant = (type: MessageType): JsonCodec<Sendable> => {
-    if (!isPeerType(type) && type !== "Persisted") return refused(type);
+    if (!isSendableType(type)) return refused(type);
     return variantCodec(dialect, type, (_name, kind) => kinds[kind as SendableKind]);
   };
   return {

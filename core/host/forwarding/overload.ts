@@ -5,11 +5,19 @@
 // needs, and how long signals last. Until then it refuses only commands that have nearly reached their timeout, so a burst
 // that can complete does. An empty queue ends the overload, and the sender forgets what it has learned.
 //
+// For example, commands time out after 50 ticks and need 4 from the sender to their reply. Under overload, each waits for 49
+// ticks, is sent, and times out in flight. Each such round raises `margin`, until commands with fewer than 4 ticks left are
+// refused. The younger commands behind them then succeed.
+//
 // A signal does not reveal its deadline. The sender assumes that it aborts at the same age as the signals that have wasted
 // commands. It assumes nothing about a signal that is older than those, or that more calls share, such as one for shutdown.
 
 /** The share of its timeout after which a command is late, once the sender has been busy for an election timeout. */
 const LATE_SHARE = 0.8;
+/** A timeout counts as caused by the queue if the command was in flight for at most this share of its age. */
+const MAX_IN_FLIGHT_SHARE = 1 / 2;
+/** The margin rises at least to this multiple of a time that has proved too short. */
+const MARGIN_FACTOR = 2;
 /** One caller who cancels affects fewer rounds than this, because only a few batches are in flight. */
 const ABORTED_ROUNDS = 5;
 /** Later callers may be more patient, so the age of signals must be confirmed after this many election timeouts. */
@@ -118,7 +126,8 @@ export function afterCommand(round: Round, { age, outcome, signal, ticksInFlight
       };
     case "Timeout": {
       // A command that was sent early has failed for another reason, such as an outage.
-      const insufficientTicks = Math.max(round.insufficientTicks, ticksInFlight <= age / 2 ? ticksInFlight : 0);
+      const wasSentLate = ticksInFlight <= MAX_IN_FLIGHT_SHARE * age;
+      const insufficientTicks = Math.max(round.insufficientTicks, wasSentLate ? ticksInFlight : 0);
       return { ...round, ticksInFlight: longest, timedOut: round.timedOut + 1, insufficientTicks };
     }
   }
@@ -138,7 +147,9 @@ export function afterRound(before: Overload, round: Round): Overload {
     ...before,
     abortedRounds,
     ticksSinceWaste: timedOut + abortedRounds > 0 ? 0 : before.ticksSinceWaste,
-    margin: timedOut > 0 || doSignalsExpire ? Math.max(widened, 2 * round.insufficientTicks) : before.margin,
+    margin: timedOut > 0 || doSignalsExpire
+      ? Math.max(widened, MARGIN_FACTOR * round.insufficientTicks)
+      : before.margin,
     ...doSignalsExpire && { expiry: abortedUse, signalsSeenAt: before.busyTicks },
   };
 }

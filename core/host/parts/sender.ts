@@ -1,4 +1,10 @@
 // The side that sends parts to one peer, as a reducer. protocol.ts has the rules.
+//
+// Parts share their link with heartbeats, so they must not fill its queue. But a distant link needs many parts in flight. A
+// delay alone does not tell these cases apart, so each transfer begins with a small part that measures the distance.
+//
+// For example, with 10 ticks per election timeout, the small part is acknowledged after 4 ticks. If a full part then takes
+// 5, it has queued for 1, and the window grows. If it takes 8, it has queued for 4, and the window shrinks.
 import {
   MAX_SILENT_TIMEOUTS,
   MIN_MESSAGE_BYTES,
@@ -21,6 +27,8 @@ const MAX_WINDOW = 32;
 const MAX_DISTANCE = 1 / 2;
 /** The window shrinks if a part has waited this long in the link's queue, in election timeouts. */
 const MAX_QUEUE_DELAY = 1 / 3;
+/** The usual delay before the first measurement, in election timeouts. */
+const INITIAL_DELAY = 1 / 2;
 /** The weight of a new measurement in the usual delay. */
 const DELAY_WEIGHT = 1 / 4;
 /** A part is repeated after this multiple of the usual delay. */
@@ -47,11 +55,11 @@ export interface PartSender {
 
 interface Transfer {
   readonly text: string;
-  /** The offset of the first part that has not been sent. */
+  /** The offset of the first part that has not been sent. 0 <= next <= text.length. */
   readonly next: number;
-  /** In the order of their offsets. */
+  /** In the order of their offsets. For each, start < end <= next. */
   readonly inFlight: readonly SentPart[];
-  /** The tick of the last acknowledgement, or of the start. */
+  /** The tick of the last acknowledgement, or of the start. movedAt <= ticks. */
   readonly movedAt: number;
   /** The least number of ticks in which a part has been acknowledged. distance <= MAX_DISTANCE * electionTick. */
   readonly distance: number;
@@ -61,6 +69,7 @@ interface SentPart {
   readonly start: number;
   readonly end: number;
   readonly firstSentAt: number;
+  /** firstSentAt <= lastSentAt <= ticks. They differ once the part has been repeated. */
   readonly lastSentAt: number;
   /** Whether a later part has been acknowledged. */
   readonly isOvertaken: boolean;
@@ -85,7 +94,7 @@ export function newPartSender(settings: Pick<PartSender, "header" | "maxMessageB
     transfer: null,
     waiting: [],
     windowSize: INITIAL_WINDOW,
-    delay: settings.electionTick / 2,
+    delay: INITIAL_DELAY * settings.electionTick,
     ticks: 0,
   };
 }

@@ -3,10 +3,13 @@ import type { Bytes } from "../../entry.ts";
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
+/** Upper bounds for the JSON of a message's header, and of an entry without its data. */
+const MAX_HEADER_BYTES = 512;
+const MAX_ENTRY_BYTES = 128;
 
 /** An upper bound for a message with these entries or commands, so that the usual one need not be converted to text. */
 export function maxBytesOf(payloads: readonly Bytes[]): number {
-  return payloads.reduce((sum, { length }) => sum + 128 + 2 * length, 512);
+  return payloads.reduce((sum, { length }) => sum + MAX_ENTRY_BYTES + 2 * length, MAX_HEADER_BYTES);
 }
 
 export function utf8Length(json: string): number {

@@ -1,6 +1,16 @@
 // Examines bytes that are not a valid line: do they hold a whole write, and can a power failure have left them?
 //
-// The strings that are searched for here cannot occur in a command, because JSON escapes its quotes.
+// A power failure can tear only the last append, which was never acknowledged and may be dropped. It leaves whole sectors of
+// zeros. But a failing disk can zero a sector too, and if that sector held a line break, two lines look like one. Dropping
+// that line would lose an acknowledged write.
+//
+// Every line has its fields in the same order, so the position of a field's name shows where a line began or ended:
+//
+//   one line:  {… "hardState":… "entries":[… 0000000 …],"snapshot"…}
+//   two lines: {… "hardState":… "entries":[… 0000000 … "entries":[…],"snapshot"…}
+//
+// In the second case, `"entries":` stands far from the start, so the zeros hide the start of another line. The names cannot
+// occur in a command, because JSON escapes its quotes. These verdicts are part of the file's format, and must not change.
 import type { Buffer } from "node:buffer";
 import type { Bytes } from "../../../core/entry.ts";
 import { BEFORE_DIGITS, decodeLine, markLength } from "./lines.ts";
@@ -9,10 +19,11 @@ import { BEFORE_DIGITS, decodeLine, markLength } from "./lines.ts";
 const SECTOR_BYTES = 512;
 
 /** A line without a snapshot has these strings only among its first bytes. */
-const HEAD = { marks: ['"hardState":', '"entries":'], maxBytes: 256 } as const;
-/** It has these only among its last bytes. */
-const TAIL = { marks: ['"entries":[]', '],"snapshot"'], maxBytes: 64 } as const;
-const SNAPSHOT_MARKS = ['"snapshot":{', '"configuration":'] as const;
+const LINE_START = { fields: ['"hardState":', '"entries":'], maxBytes: 256 } as const;
+/** Such a line has these strings only among its last bytes. */
+const LINE_END = { fields: ['"entries":[]', '],"snapshot"'], maxBytes: 64 } as const;
+/** Only a line with a snapshot has these strings. */
+const SNAPSHOT_FIELDS = ['"snapshot":{', '"configuration":'] as const;
 
 const [QUOTE, BACKSLASH, OPENING_BRACE, CLOSING_BRACE] = new TextEncoder().encode('"\\{}');
 
@@ -41,7 +52,7 @@ export function containsWrite(bytes: Buffer): boolean {
  * first line and a snapshot cannot be torn, because they are synced before their file gets its name.
  */
 export function isTornAppend(line: Buffer, offset: number): boolean {
-  const isAppended = offset > 0 && !SNAPSHOT_MARKS.some((mark) => line.includes(mark));
+  const isAppended = offset > 0 && !SNAPSHOT_FIELDS.some((field) => line.includes(field));
   return isAppended && hasZeroedSectors(line, offset) && !maySpanLines(line);
 }
 
@@ -59,10 +70,10 @@ function hasZeroedSectors(line: Buffer, offset: number): boolean {
 
 /** Whether the zeros seem to hide a line break. The line before that was acknowledged, because another one follows it. */
 function maySpanLines(line: Buffer): boolean {
-  const beforeTail = line.subarray(0, -TAIL.maxBytes);
+  const beforeEnd = line.subarray(0, -LINE_END.maxBytes);
   return leadingWrite(line) !== null || line.includes(BEFORE_DIGITS, 1) ||
-    HEAD.marks.some((mark) => line.includes(mark, HEAD.maxBytes)) ||
-    TAIL.marks.some((mark) => beforeTail.includes(mark));
+    LINE_START.fields.some((field) => line.includes(field, LINE_START.maxBytes)) ||
+    LINE_END.fields.some((field) => beforeEnd.includes(field));
 }
 
 /** The offset after the JSON object that begins at `start`, or null if there is none. */

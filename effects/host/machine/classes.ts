@@ -4,7 +4,7 @@ import { isInstance } from "../../runtime/realm.ts";
 
 export interface ClassTraits {
   /** The name of the method that compares two instances. */
-  readonly equality: string | undefined;
+  readonly equalsMethod: string | undefined;
   /** The key of the method that lists the items of a collection. */
   readonly items: string | symbol | undefined;
   /** Which of `toJSON` and `toString` it defines. */
@@ -20,7 +20,7 @@ export interface ClassTraits {
 
 export const INTERNAL_PREFIX = /^[_$]+/;
 
-const EQUALITIES = ["equals", "isEqual", "isSame", "eq"];
+const EQUALS_METHODS = ["equals", "isEqual", "isSame", "eq"];
 
 const BY_PROTOTYPE = new WeakMap<object, ClassTraits>();
 
@@ -49,7 +49,7 @@ function traitsOf(prototype: object): ClassTraits {
   const conversions = ["toJSON", "toString"].filter(isMethod);
   const returning = new Map<string, readonly string[]>();
   return {
-    equality: EQUALITIES.find(isMethod),
+    equalsMethod: EQUALS_METHODS.find(isMethod),
     items: [Symbol.iterator, "toArray"].find(isMethod),
     conversions,
     accessors: readers.filter((name) => !isMethod(name) || /^(get|is|has)[A-Z]/.test(name)),

@@ -29,11 +29,11 @@ export interface Subject extends Given {
   /** Collects what the copies could not compare, in words. */
   readonly uncompared: Set<string>;
   /** Collects the internal fields that have differed between equal instances. */
-  readonly excused: Set<string>;
+  readonly ignoredFields: Set<string>;
 }
 
 export function subjectOf(given: Given, within: Subject["within"]): Subject {
-  return { ...given, within, uncompared: new Set(), excused: new Set() };
+  return { ...given, within, uncompared: new Set(), ignoredFields: new Set() };
 }
 
 /** A copy's state at one position. */
@@ -172,15 +172,15 @@ export class Copy {
 }
 
 export function differenceOf(
-  { excused }: Subject,
+  { ignoredFields }: Subject,
   root: string,
   expected: Capture,
   actual: Capture,
   isRestored: boolean,
 ): Difference | null {
-  const onExcuse = (field: string): unknown => excused.add(field);
+  const onIgnoredField = (field: string): unknown => ignoredFields.add(field);
   const difference = expected.mayHideData
-    ? findRealDifference(expected.root, actual.root, { isRestored, onExcuse })
+    ? findRealDifference(expected.root, actual.root, { isRestored, onIgnoredField })
     : findDifference(expected.root, actual.root);
   return difference && { ...difference, path: root + difference.path };
 }

@@ -1,6 +1,6 @@
 // Decides what to compare of two instances whose fields differ. Equal collections or dates of a library often differ in
 // their layout and their caches. But `equals` may look only at an id, and `toJSON` may omit the very field that a snapshot
-// loses. So a class can only excuse certain fields, and whatever else it shows of its instances must still agree.
+// loses. So a class can only cause certain fields to be ignored, and everything else that it shows must still agree.
 import { type Captured, Composite } from "./capture.ts";
 import { classOf, type ClassTraits, INTERNAL_PREFIX, withoutConsole } from "./classes.ts";
 import { type Difference, findDifference, type Lens, type Part } from "./difference.ts";
@@ -9,14 +9,14 @@ import { rebuildBoth, type Rebuilt } from "./rebuild.ts";
 export interface Tolerance {
   /** Whether a snapshot has built one of the values. Otherwise both have had the same calls, so little may differ. */
   readonly isRestored: boolean;
-  /** Gets each excused internal field, such as `Cart._total`, because it may be data rather than a cache. */
-  readonly onExcuse: (field: string) => void;
+  /** Gets each ignored internal field, such as `Cart._total`, because it may be data rather than a cache. */
+  readonly onIgnoredField: (field: string) => void;
 }
 
 /** An iterator may never end. */
 const MAX_ITEMS = 2 ** 20;
 
-/** Like `findDifference`, but lets classes excuse differences between their instances. */
+/** Like `findDifference`, but ignores the differences that a class shows to be irrelevant. */
 export function findRealDifference(expected: Captured, actual: Captured, tolerance: Tolerance): Difference | null {
   if (findDifference(expected, actual) === null) return null;
   return withoutConsole(() => findDifference(expected, actual, lensOf(rebuildBoth(expected, actual), tolerance)));
@@ -40,44 +40,44 @@ function lensOf(rebuilt: ReadonlyMap<Composite, Rebuilt>, tolerance: Tolerance):
 }
 
 function describesItself({ access, source }: Composite): boolean {
-  const { conversions, equality, items } = classOf(source);
-  return access === "field" && (equality !== undefined || items !== undefined || conversions.includes("toJSON"));
+  const { conversions, equalsMethod, items } = classOf(source);
+  return access === "field" && (equalsMethod !== undefined || items !== undefined || conversions.includes("toJSON"));
 }
 
-/** The fields without an excuse, and what stands in for the others. */
+/** The fields that must be compared, and the values that replace the ignored ones. */
 function partsToCompare(
   fields: readonly Part[],
   one: Rebuilt,
   other: Rebuilt,
   className: string,
-  { isRestored, onExcuse }: Tolerance,
+  { isRestored, onIgnoredField }: Tolerance,
 ): readonly Part[] {
   if (fields.length === 0) return [];
   const withoutCaches = (some: readonly Part[]): Part[] => some.filter((field) => !isLazyCache(field, one, other));
   const traits = classOf(one.object);
-  const { equality, items } = traits;
+  const { equalsMethod, items } = traits;
   const hasJson = traits.conversions.includes("toJSON");
-  const accepted = equality === undefined ? null : fieldsAcceptedBy(equality, one.object, other.object);
-  // The equality of a collection may compare its plain items by identity, so its refusal proves nothing.
-  const isValueCollection = equality !== undefined && items !== undefined;
-  if (equality !== undefined && accepted === null && !isValueCollection) return withoutCaches(fields);
+  const accepted = equalsMethod === undefined ? null : fieldsAcceptedBy(equalsMethod, one.object, other.object);
+  // The `equals` of a collection may compare its plain items by identity, so its refusal proves nothing.
+  const isValueCollection = equalsMethod !== undefined && items !== undefined;
+  if (equalsMethod !== undefined && accepted === null && !isValueCollection) return withoutCaches(fields);
   const isCertain = items !== undefined || (accepted !== null && hasJson);
   if (!isCertain && !isRestored) return withoutCaches(fields);
 
   const isInternal = ({ key }: Part): boolean => INTERNAL_PREFIX.test(String(key));
-  const excused = fields.filter((field) =>
+  const ignored = fields.filter((field) =>
     accepted?.has(field.key) || (isInternal(field) && (isRestored || isValueCollection || isOneObject(field)))
   );
-  if (excused.length === 0) return withoutCaches(fields);
-  const parts = withoutCaches(fields.filter((field) => !excused.includes(field)));
+  if (ignored.length === 0) return withoutCaches(fields);
+  const parts = withoutCaches(fields.filter((field) => !ignored.includes(field)));
   if (items !== undefined) {
     const ignoresOrder = isSetLike(one.object) && (accepted !== null || equalsInAnyOrder(one.object));
     const [expected, actual] = [one, other].map((instance) => itemsOf(instance, ignoresOrder));
     parts.push({ access: "items", key: null, expected, actual });
   }
   if (!isValueCollection) {
-    const names = excused.map(({ key }) => String(key));
-    const unread = excused.filter((field) => !accepted?.has(field.key) && !isOneObject(field));
+    const names = ignored.map(({ key }) => String(key));
+    const unread = ignored.filter((field) => !accepted?.has(field.key) && !isOneObject(field));
     const members = new Set([
       ...traits.conversions,
       ...isCertain ? accessorsOf(traits, names) : traits.accessors,
@@ -85,7 +85,7 @@ function partsToCompare(
     ]);
     parts.push(...[...members].flatMap((name) => resultsOf(name, one, other)));
   }
-  for (const { key } of withoutCaches(excused.filter(isInternal))) onExcuse(`${className}.${key}`);
+  for (const { key } of withoutCaches(ignored.filter(isInternal))) onIgnoredField(`${className}.${key}`);
   return parts;
 }
 
@@ -115,8 +115,8 @@ function isOneObject({ actual, expected }: Part): boolean {
   return expected instanceof Composite && actual instanceof Composite && expected.source === actual.source;
 }
 
-/** The fields that the method `equality` reads, or null unless it finds the instances equal. */
-function fieldsAcceptedBy(equality: string, one: object, other: object): ReadonlySet<unknown> | null {
+/** The fields that the method `equalsMethod` reads, or null unless it finds the instances equal. */
+function fieldsAcceptedBy(equalsMethod: string, one: object, other: object): ReadonlySet<unknown> | null {
   const read = new Set<unknown>();
   const observed = new Proxy(one, {
     get(target, key, receiver) {
@@ -124,7 +124,7 @@ function fieldsAcceptedBy(equality: string, one: object, other: object): Readonl
       return Reflect.get(target, key, receiver);
     },
   });
-  return orNull(() => memberOf(observed, equality, other)) === true ? read : null;
+  return orNull(() => memberOf(observed, equalsMethod, other)) === true ? read : null;
 }
 
 /** The accessors that expose one of `fields`, as `total` and `getTotal` do for `_total`. */
@@ -167,13 +167,13 @@ function isSetLike(collection: object): boolean {
 
 /** Asks the class whether order matters to it, by building two collections from the very same items. */
 function equalsInAnyOrder(collection: object): boolean {
-  const { equality } = classOf(collection);
+  const { equalsMethod } = classOf(collection);
   const items = listItems(collection);
-  return equality !== undefined && orNull(() => {
+  return equalsMethod !== undefined && orNull(() => {
         const [one, other] = [items, items.toReversed()].map((list) =>
           Reflect.construct(collection.constructor, [list])
         );
-        return listItems(one).length === items.length && memberOf(one, equality, other);
+        return listItems(one).length === items.length && memberOf(one, equalsMethod, other);
       }) === true;
 }
 
@@ -183,7 +183,7 @@ function memberOf(object: object, key: string | symbol, ...args: readonly unknow
   return typeof member === "function" ? member.apply(object, args) : member;
 }
 
-/** A rebuilt instance lacks its `#private` fields, so its methods may throw. It then excuses nothing. */
+/** A rebuilt instance lacks its `#private` fields, so its methods may throw. No field is then ignored. */
 function orNull<A>(work: () => A): A | null {
   try {
     return work();

@@ -11,7 +11,7 @@ import { findLackingField } from "./recorded.ts";
 import { compare, follow, REFERENCE_SETTING, type Trace } from "./runs.ts";
 
 export function warningsOf(subject: Subject, trace: Trace): string[] {
-  return [describeUncompared, describeExcused, describeHiddenField, describeCommandCodec].flatMap((describe) =>
+  return [describeUncompared, describeIgnoredFields, describeHiddenField, describeCommandCodec].flatMap((describe) =>
     describe(subject, trace) ?? []
   );
 }
@@ -39,9 +39,9 @@ function describeUncompared({ uncompared, view }: Subject, { checkpoints, replie
   return `It could not compare ${[...fields].join("; ")}. Let replies and the option view return plain data.`;
 }
 
-function describeExcused({ excused }: Subject): string | null {
-  if (excused.size === 0) return null;
-  return `It could not compare ${listInWords([...excused])} between instances that are otherwise equal. ` +
+function describeIgnoredFields({ ignoredFields }: Subject): string | null {
+  if (ignoredFields.size === 0) return null;
+  return `It could not compare ${listInWords([...ignoredFields])} between instances that are otherwise equal. ` +
     "That is harmless for a cache, but the stateCodec must restore any data. " +
     "To avoid this warning, let replies and the option view return plain data.";
 }

@@ -151,13 +151,14 @@ export class ChangeRequests {
     call: LeaderCall,
   ): Promise<Either<ProposeError, unknown>> {
     const { clock, identity, membership } = this.#parts;
-    const isAwaiting = (): boolean => membership.awaitedVoters(changes).length > 0;
+    const isVoterLoading = (): boolean => membership.awaitedVoters(changes).length > 0;
     for (;;) {
-      const [beganAt, wasAwaiting] = [clock.now(), isAwaiting()];
+      const [beganAt, wasVoterLoading] = [clock.now(), isVoterLoading()];
       const outcome = await this.#submit(changes, leader, call);
       if (E.isRight(outcome) || !isRejected(outcome.left, "InvalidChange")) return outcome;
       const attemptMs = leader === identity.id ? 0 : ATTEMPT_MARGIN * (clock.now() - beganAt);
-      const mayRepeat = (wasAwaiting || isAwaiting()) && await call.pause() && call.remaining.timeoutMs > attemptMs;
+      const mayRepeat = (wasVoterLoading || isVoterLoading()) && await call.pause() &&
+        call.remaining.timeoutMs > attemptMs;
       if (!mayRepeat) return outcome;
     }
   }

@@ -79,7 +79,7 @@ export class HostCheck {
       const { mistake, quotes } = finding;
       const breach = breaches[i];
       if (breach === null || breaches.indexOf(breach) < i) return [];
-      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseLater(finding, ordered);
+      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseSubsequent(finding, ordered);
       return [{
         kind: hintKindOf(breach),
         message: describeMistake(mistake),
@@ -121,7 +121,7 @@ export class HostCheck {
   }
 }
 
-function diagnoseLater(finding: Finding, all: readonly Finding[]): Diagnosis {
+function diagnoseSubsequent(finding: Finding, all: readonly Finding[]): Diagnosis {
   const diagnosis = diagnoseMistake(finding.mistake);
   if (!followsFromEmptyRestart(finding, all)) return diagnosis;
   const pointer = { id: "earlier-hint", text: "It probably follows from the empty restart. Fix that first." };

@@ -12,7 +12,7 @@ import { LOG_CODECS } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { type FieldsOf, required, struct } from "../../../../json/struct.ts";
 import { persistFields } from "../../../../json/persist.ts";
-import type { Sendable } from "../../../../json/sendable.ts";
+import { isSendableType, type Sendable } from "../../../../json/sendable.ts";
 import { bytes } from "../../../../json/text_bytes.ts";
 
 /** An action that the reducer asks its host to perform. */
@@ -91,7 +91,7 @@ function unionCodec<A extends Tagged<string>>(name: string, variants: Variants<A
 }
 
 function isSendable(message: Message): boolean {
-  return "from" in message || message.type === "Persisted";
+  return isSendableType(message.type);
 }
 
 /** The codec of the messages that satisfy `is`. */
