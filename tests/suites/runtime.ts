@@ -52,6 +52,7 @@ import "../runtime/monitor/live_test.ts";
 import "../runtime/monitor/monitor_test.ts";
 import "../runtime/monitor/reference_test.ts";
 import "../runtime/node/admin/admin_test.ts";
+import "../runtime/node/contract/json_codec_test.ts";
 import "../runtime/node/contract/memory_budget_test.ts";
 import "../runtime/node/contract/settings_test.ts";
 import "../runtime/node/crash_test.ts";
