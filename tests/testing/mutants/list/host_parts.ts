@@ -71,8 +71,8 @@ export const HOST_PARTS: readonly Mutant[] = [
     name: "parts-underestimate-json",
     description: "PART-1. A command is assumed to grow by only a third as JSON.",
     file: "core/host/parts/sizes.ts",
-    find: "128 + 2 * length",
-    replace: "128 + Math.ceil(length * 4 / 3)",
+    find: "MAX_ENTRY_BYTES + 2 * length",
+    replace: "MAX_ENTRY_BYTES + Math.ceil(length * 4 / 3)",
     ...caughtBy("parts, PART-1: a command that doubles", "parts_test.ts"),
   },
   {
