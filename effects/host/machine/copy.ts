@@ -32,6 +32,11 @@ export interface Subject extends Given {
   readonly ignoredFields: Set<string>;
 }
 
+/** Whether the compared state is exactly the JSON of its snapshot. */
+export function isComparedAsJson({ machine, view }: Given): boolean {
+  return machine.stateCodec === undefined && view === undefined;
+}
+
 export function subjectOf(given: Given, within: Subject["within"]): Subject {
   return { ...given, within, uncompared: new Set(), ignoredFields: new Set() };
 }

@@ -4,7 +4,7 @@ import { listInWords } from "../../runtime/words.ts";
 import { logCodec } from "../shell/machine_codecs.ts";
 import { orThrow } from "../shell/replica.ts";
 import { capture } from "./capture.ts";
-import { Copy, type Subject } from "./copy.ts";
+import { Copy, isComparedAsJson, type Subject } from "./copy.ts";
 import { RELEASE_ADVICE } from "./describe_fault.ts";
 import { findDifference } from "./difference.ts";
 import { findLackingField } from "./recorded.ts";
@@ -16,11 +16,10 @@ export function warningsOf(subject: Subject, trace: Trace): string[] {
   );
 }
 
-export function changesState({ machine, view }: Subject, { checkpoints }: Trace): boolean {
+export function changesState(subject: Subject, { checkpoints }: Trace): boolean {
   const [first, ...later] = checkpoints.values();
   // This spares a large state the comparison, because equal states have JSON of equal length.
-  const isJson = machine.stateCodec === undefined && view === undefined;
-  if (isJson && later.some(({ snapshot }) => snapshot.length !== first.snapshot.length)) return true;
+  if (isComparedAsJson(subject) && later.some(({ snapshot }) => snapshot.length !== first.snapshot.length)) return true;
   return later.some(({ seen, snapshot }) =>
     findDifference(first.seen.root, seen.root) !== null || (seen.mayHideData && !equalBytes(first.snapshot, snapshot))
   );
