@@ -28,7 +28,7 @@ export interface Schedule {
 export type Occasion =
   /** The next entry moves log time. */
   | { readonly type: "TimeAdvancing"; readonly from: number; readonly to: number }
-  /** Nothing was applied for `quietMs`. Log time stands still in an idle cluster, but all nodes are at the same index. */
+  /** Nothing was applied for `quietMs`. Log time does not advance in an idle cluster, but all nodes are at the same index. */
   | { readonly type: "Quiet"; readonly quietMs: number }
   /** A configuration change was applied, at which a new member can be compared with the others. */
   | { readonly type: "Reconfigured" };

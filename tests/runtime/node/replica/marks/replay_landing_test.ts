@@ -47,7 +47,7 @@ Deno.test("the alarm leaves both causes open if appVersion is the same", async (
   assertMatch(service.alarms[0].message, /still 0\. If the code is new.*If not, `apply` is not deterministic/);
 });
 
-Deno.test("old code that replays what newer code has applied is told to accept the state", async () => {
+Deno.test("the alarm advises accepting the state if old code replays what newer code has applied", async () => {
   await using service = await Service.started(fee(2), { appVersion: 1 });
   await service.start(1, fee(3), { appVersion: 2 });
   await service.write(3);
