@@ -1,6 +1,16 @@
 // The decisions of `startHost` about a follower that is far behind: when a snapshot or a probe is sent again, and from
 // where the follower will continue. A message that is repeated too early competes with its own original for the link, so
 // the host drops it. To the reducer that is a loss, after which it tries again.
+//
+// For example, an election timeout is 10 ticks, and a snapshot needs 25 ticks to cross the link:
+//
+// 1. The leader sends it at tick 0, and starts a wait of 10 ticks. If the reducer sends it again meanwhile, the host drops it.
+// 2. The heartbeats queue up behind the snapshot, so the follower is silent. Those ticks do not count towards the wait, and no
+//    copy is sent. They are noted as `skippedTicks`.
+// 3. At tick 25, the follower answers a heartbeat. It may be storing the snapshot, or it may have been unreachable and have lost
+//    it. To find out, the host reports the snapshot as arrived, so that the reducer sends the append that follows it.
+// 4. If the follower accepts that append, it has the snapshot. If it rejects it, the skipped ticks count after all. The wait has
+//    then ended, and a copy leaves at once, with a wait of 20 ticks.
 import type { Option } from "fp-ts/lib/Option.js";
 import { positionOf } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
@@ -12,22 +22,24 @@ import type { Snapshot } from "../snapshot.ts";
 
 /** A message with at most this much data is cheap enough to repeat whenever it may be lost. */
 export const MAX_SMALL_BYTES = 4_096;
+/** Each copy of a snapshot or a probe multiplies the wait for the next copy by this. */
+const BACKOFF_FACTOR = 2;
 /** The longest wait before a snapshot is sent again, in election timeouts. */
 const MAX_SNAPSHOT_TIMEOUTS = 32;
 
 /** A follower that the leader has sent a snapshot, until it has caught up. */
 export interface SnapshotTransfer {
-  /** The indexes of the oldest snapshot that may still arrive and be continued from, and of the newest one. */
+  /** The indexes of the oldest snapshot that may still arrive and be continued from, and of the newest one. oldest <= newest. */
   readonly indexes: readonly [oldest: number, newest: number];
-  /** The snapshots that were sent since the last acknowledgement. */
+  /** The snapshots that were sent since the last acknowledgement. copies >= 1 while one is unacknowledged, and 0 otherwise. */
   readonly copies: number;
   /** The size of the newest one. */
   readonly bytes: number;
-  /** The ticks until another copy may be sent. */
+  /** Another copy may be sent once this is 0 or less. ticksLeft <= MAX_SNAPSHOT_TIMEOUTS * electionTick. */
   readonly ticksLeft: number;
   /** The ticks since the follower has last answered a heartbeat. */
   readonly silentTicks: number;
-  /** The silent ticks that have not counted towards the wait. */
+  /** The silent ticks that have not counted towards the wait. It is 0 if bytes <= MAX_SMALL_BYTES. */
   readonly skippedTicks: number;
 }
 
@@ -41,7 +53,7 @@ export function afterSnapshot(
   if (unacknowledged !== undefined && unacknowledged.ticksLeft > 0) return O.none;
   const copies = unacknowledged?.copies ?? 0;
   const oldest = unacknowledged?.indexes.find((one) => log.knows(one)) ?? index;
-  const ticksLeft = options.electionTick * Math.min(2 ** copies, MAX_SNAPSHOT_TIMEOUTS);
+  const ticksLeft = options.electionTick * Math.min(BACKOFF_FACTOR ** copies, MAX_SNAPSHOT_TIMEOUTS);
   return O.some({
     indexes: [oldest, index],
     copies: copies + 1,
@@ -108,7 +120,7 @@ export interface Probing {
   readonly prev: number;
   /** The tick from which it may be sent again. */
   readonly repeatAt: number;
-  /** The length of the current wait, in ticks. */
+  /** The length of the current wait, in ticks. 1 <= wait <= electionTick. */
   readonly wait: number;
 }
 
@@ -134,7 +146,7 @@ export function afterProbe(node: Node, before: Option<Probing>, append: Append, 
   const { prev: { index: prev }, term } = append;
   const isCopy = O.isSome(before) && before.value.term === term && before.value.prev === prev;
   if (isCopy && tick < before.value.repeatAt) return O.none;
-  const wait = isCopy ? Math.min(2 * before.value.wait, node.options.electionTick) : 1;
+  const wait = isCopy ? Math.min(BACKOFF_FACTOR * before.value.wait, node.options.electionTick) : 1;
   return O.some({ term, prev, repeatAt: tick + wait, wait });
 }
 

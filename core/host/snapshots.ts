@@ -2,6 +2,10 @@
 //
 // A snapshot writes the whole state, so it is worth its cost only once the log has grown as large as the state. An
 // entry's *weight* is its size for that comparison.
+//
+// For example, a state of 50 MiB gets commands of 1 KiB. After 10,000 of them, the log weighs only 10 MiB, so no snapshot is
+// taken until about 48,000. With a state of 1 MiB and commands of 1 MiB, the log weighs 32 MiB after 32 commands, and an early
+// snapshot frees that memory.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Entry } from "../entry.ts";
 import { O } from "../fp_ts.ts";
@@ -12,12 +16,17 @@ const MIB = 2 ** 20;
 const BYTES_PER_ENTRY = 64;
 /** A log is short while it has neither this many entries nor this weight. */
 const SHORT_LOG: { readonly entries: number; readonly weight: number } = { entries: 10_000, weight: 32 * MIB };
-/** The weight that a leader keeps for followers that are catching up, besides twice the size of its snapshot. */
+/** The weight that a leader keeps for followers that are catching up, however small its snapshot is. */
 const MIN_RETAINED_WEIGHT = 64 * MIB;
+/** The further weight that it keeps, as a multiple of its snapshot's size. */
+const RETAINED_SNAPSHOT_SIZES = 2;
+/** An early snapshot replaces the log in memory only if its size is at most this share of the log's weight. */
+const MAX_SNAPSHOT_SHARE = 0.5;
 
 /** The applied entries since the last snapshot. */
 export interface Growth {
   readonly entries: number;
+  /** weight >= BYTES_PER_ENTRY * entries. */
   readonly weight: number;
   /** The size of that snapshot. */
   readonly snapshotBytes: number;
@@ -46,7 +55,7 @@ export function snapshotNeed(growth: Growth, every: Option<number>): "None" | "E
  * because its volume may have no room for a longer log.
  */
 export function keepsWholeLog(weight: number, snapshotBytes: number): boolean {
-  return snapshotBytes > weight / 2;
+  return snapshotBytes > MAX_SNAPSHOT_SHARE * weight;
 }
 
 /** The applied entries in memory up to an index, and their weight. */
@@ -64,7 +73,7 @@ export interface Prefix {
  * the size of a snapshot accumulates while one travels.
  */
 export function compaction(log: Log, old: Prefix, needed: readonly number[], snapshotBytes: number): Prefix {
-  const limit = MIN_RETAINED_WEIGHT + 2 * snapshotBytes;
+  const limit = MIN_RETAINED_WEIGHT + RETAINED_SNAPSHOT_SIZES * snapshotBytes;
   let { index } = log.snapshot;
   let { weight } = old;
   while (index < old.index && !(weight <= limit && needed.includes(index))) weight -= weightOf(log.at(++index));

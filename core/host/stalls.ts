@@ -1,5 +1,9 @@
 // When `startHost` warns of a *stall*: a peer's small messages arrive, but what this node sends it has no effect. Raft repeats
 // for ever, and holds no election while heartbeats pass, so nothing else would show it.
+//
+// For example, a proxy refuses bodies above 100 kB, and the leader's next append has 200 kB. The follower answers every
+// heartbeat, but its match index stays the same. After four election timeouts, the leader warns once. If the follower were
+// down instead, it would be silent, and those ticks would not count.
 import type { Options } from "../options.ts";
 
 /** The length of a stall that causes a warning, in election timeouts. It is just below the default timeout of a request. */
@@ -8,7 +12,9 @@ const STALL_TIMEOUTS = 4;
 const WHOLE_SNAPSHOT_TIMEOUTS = 15;
 
 export interface Stall {
+  /** The last observed `progress`, or -1 before the first observation. */
   readonly progress: number;
+  /** The ticks that have counted since it changed. 0 <= ticks <= WHOLE_SNAPSHOT_TIMEOUTS * electionTick. */
   readonly ticks: number;
   readonly hasWarned: boolean;
 }

@@ -1,5 +1,10 @@
 // The entries that a sender applies while a batch is unanswered. They may include the batch, whose answer can be slower
 // (FWD-5), and they show what has become of it if no answer arrives (FWD-6).
+//
+// For example, a follower whose log ends at index 7 of term 2 sends the commands a, b and c, and the leader dies without an
+// answer. The follower then applies a and b at the indexes 8 and 9, and an entry of term 3 at index 10. No entry of term 2 can
+// follow that one, so c has not been applied and never will be. The outcome of a and b is unknown, because another node may have
+// proposed the same bytes.
 import { equalBytes } from "../../bytes.ts";
 import type { EntryId } from "../../entry.ts";
 import type { Result, Results } from "../outcome.ts";
@@ -8,11 +13,15 @@ import { weightOf } from "../snapshots.ts";
 import { MAX_WAITING, type ProposeBatch } from "./protocol.ts";
 import type { View } from "./view.ts";
 
+/** Bounds the memory that a watch holds while an answer is missing. */
+const MAX_SEEN_WEIGHT = 2 * MAX_WAITING.bytes;
+
 export interface Watch {
   /** An index before the batch's entries. */
   readonly before: number;
-  /** The entries that were applied after that index. */
+  /** The entries that were applied after that index. Their weight is at most MAX_SEEN_WEIGHT. */
   readonly seen: Q.Queue<Result>;
+  /** The weight of all entries that were applied after that index, including those that `seen` omits. */
   readonly weight: number;
 }
 
@@ -26,7 +35,7 @@ export function withResults({ before, seen, weight }: Watch, results: Results): 
     if (index <= before) continue;
     weight += weightOf(result.entry);
     // Entries that are left out make an outcome unknown, as a snapshot does.
-    if (weight <= 2 * MAX_WAITING.bytes) seen = Q.append(seen, result);
+    if (weight <= MAX_SEEN_WEIGHT) seen = Q.append(seen, result);
   }
   return { before, seen, weight };
 }
