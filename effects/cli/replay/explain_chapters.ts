@@ -104,7 +104,7 @@ function keyChapters(
   const similar = similarKeys(timeline, key, MAX_SIMILAR_KEYS);
   const hint = similar.length > 0
     ? `Similar keys are ${listInWords(similar)}.`
-    : "Reads are not in the log. If the commands are neither RaftKV's nor JSON, use --data to describe its commands.";
+    : "Reads are not in the log. If the commands are neither RaftKV's nor JSON, use --data to describe them.";
   return notFound(`--key: no write of ${found.key} is in these recordings. ${hint}`);
 }
 
