@@ -1,5 +1,5 @@
 // A program on `startHost`: a replicated key-value store with files, WebSockets on loopback, snapshots and
-// membership changes. Copy it together with the directory host/. docs/guides/own-host.md explains both.
+// membership changes. Copy it together with the directory host/. docs/reference/start-host.md explains both.
 //
 //   deno run -A host.ts 1 --new
 //   curl -L localhost:7101/kv -d colour=red

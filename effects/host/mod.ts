@@ -2,7 +2,7 @@
  * The small shell around the reducer. It needs no permission, and also runs in browsers.
  *
  * {@linkcode startHost} runs a node on your storage and your network, and {@linkcode checkStorage} tests that storage.
- * `docs/guides/own-host.md` shows both.
+ * `docs/guides/own-host.md` and `docs/guides/use-the-reducer.md` show them.
  *
  * For a handwritten host, there are a codec for what arrives from the network ({@linkcode peerMessageFor}), a codec for
  * what goes to the disk ({@linkcode Persist}), and the fold that recovers a node from it ({@linkcode foldPersists}):

@@ -29,7 +29,7 @@ function wrongCounter(): StateMachine<number, number, null, number> {
   };
 }
 
-releaseTest("the simulator reports the bug as docs/guides/testing.md shows", async () => {
+releaseTest("the simulator reports the bug as docs/reference/simulator.md shows", async () => {
   const app = { machine: wrongCounter, command: () => 1, query: () => null };
   const { message, outcome, plan } = await assertRejects(
     () => simulate(app, { seeds: 10, faults: "chaos", seconds: 20 }),
@@ -38,7 +38,7 @@ releaseTest("the simulator reports the bug as docs/guides/testing.md shows", asy
   // The numbers and the schedule change with the runtime, so only the form of the first lines is compared.
   const masked = (text: string): string => text.replaceAll(/\d[\d.]*/g, "N");
   const head = message.split("\n").slice(0, 3).join("\n");
-  assertStringIncludes(masked(await Deno.readTextFile("docs/guides/testing.md")), masked(head));
+  assertStringIncludes(masked(await Deno.readTextFile("docs/reference/simulator.md")), masked(head));
   assertLess(plan.events.length, outcome.plan.events.length);
   const again = await assertRejects(
     () => simulate(app, { seeds: [outcome.plan.seed], faults: "chaos", seconds: 20, shrinkRuns: 0 }),

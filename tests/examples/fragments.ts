@@ -11,6 +11,12 @@ const OWN_RAFT = "declare const Raft: any;";
 
 /** For each page, adds what its text says that the reader has. The blocks of other pages must compile as they are. */
 const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
+  "README.md": (code) =>
+    `${RAFT} import { fileStorage, readHistory, startNode, stateMachineOf } from "@raftfold/raftfold";
+    import type { HostMachine } from "@raftfold/raftfold/host"; import { checkMachine } from "@raftfold/raftfold/log";
+    declare const id: number, cluster: Record<number, string>, transport: raft.Transport;
+    declare const machine: HostMachine<number, { type: "bid"; amount: number }, null>;
+    ${code}`,
   "docs/guides/discovery.md": (code) =>
     `${RAFT} import { discoverCluster, startNode } from "@raftfold/raftfold";
     declare const peers: string[], address: string, storage: raft.Storage, transport: raft.Transport;
@@ -22,19 +28,21 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
     declare const node: raft.RaftNode<string, null, null, null>, held: Map<string, number>;
     declare function sendNextInvoice(options: { fence: number; signal: AbortSignal }): Promise<void>;
     ${code}`,
-  "docs/guides/fuzz.md": (code) =>
-    code.startsWith("import")
-      ? code.replace(`import { Raft } from "./raft.ts";`, OWN_RAFT)
-      : `import { fuzzRaft } from "@raftfold/raftfold/sim"; ${OWN_RAFT} ${code}`,
+  "docs/reference/fuzzer.md": (code) => `import { fuzzRaft } from "@raftfold/raftfold/sim"; ${OWN_RAFT} ${code}`,
 };
 
 /** Its blocks are excerpts of the tested applications, which their own frameworks compile. */
 const FRAMEWORKS = "docs/guides/frameworks.md";
 
+/** These blocks continue the auction, and `service_landing_test.ts` compiles them with it. */
+const OF_AUCTION = /deliverSales|searchParams/;
+
 /** Every `ts ignore` block as a module, with a file name that gives its page and line. */
 export function readFragments(): { name: string; code: string }[] {
   return readPages().filter(({ path }) => path !== FRAMEWORKS).flatMap(({ path, text }) =>
-    Array.from(text.matchAll(/^```ts ignore\n(.*?)^```$/gms), ({ 1: code, index }) => ({
+    [...text.matchAll(/^```ts ignore\n(.*?)^```$/gms)].filter(([code]) => !OF_AUCTION.test(code)).map((
+      { 1: code, index },
+    ) => ({
       name: `${path.replaceAll("/", "_")}_${text.slice(0, index).split("\n").length}.ts`,
       code: CONTEXTS[path]?.(code) ?? code,
     }))

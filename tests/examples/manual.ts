@@ -23,16 +23,20 @@ function kindOf(code: string): Kind {
   return /\bstartJob\(/.test(code) ? "workers" : "program";
 }
 
-/** Its blocks are the files of one project, which `service_landing_test.ts` compiles and runs. */
-const SERVICE_GUIDE = "docs/guides/service.md";
+/** The numbered pages have their own test, which also compares their output. */
+const NUMBERED_PAGE = /^# \d+\. /;
 
-/** Every `ts` block that is a whole program. */
+const RECIPES = "docs/examples/recipes/";
+
+/** Every `ts` block that is a whole program, and the recipes. */
 export function readExamples(): { place: string; code: string; kind: Kind }[] {
-  return readPages().filter(({ path }) => path !== SERVICE_GUIDE).flatMap(({ path, text }) =>
+  const blocks = readPages().filter(({ text }) => !NUMBERED_PAGE.test(text)).flatMap(({ path, text }) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split("\n").length}`,
       code,
-      kind: kindOf(code),
     }))
   );
+  const recipes = readdirSync(new URL(RECIPES, ROOT)).sort()
+    .map((name) => ({ place: RECIPES + name, code: Deno.readTextFileSync(new URL(RECIPES + name, ROOT)) }));
+  return [...blocks, ...recipes].map((example) => ({ ...example, kind: kindOf(example.code) }));
 }

@@ -11,6 +11,7 @@ import { tempDirectory } from "../support/directory.ts";
 import { runProcess } from "../support/process.ts";
 
 const CITATION = /docs\/[\w/-]+\.md(?:#[a-z0-9-]+)?/g;
+const CITED_TITLE = /"([\w ]+)" in (docs\/[\w/-]+\.md)/g;
 
 describe("the manual", { ignore: !isGranted("read") }, () => {
   it("has no example that imports a repository path", () => {
@@ -22,12 +23,17 @@ describe("the manual", { ignore: !isGranted("read") }, () => {
   });
 
   it("has every page and heading that the source and the example files cite", () => {
-    const cited = ["core", "effects", "docs/deploy", "docs/examples"].flatMap((directory) =>
+    const source = ["core", "effects", "docs/deploy", "docs/examples"].flatMap((directory) =>
       readdirSync(new URL(directory, ROOT), { recursive: true, withFileTypes: true })
         .filter((file) => file.isFile() && !file.parentPath.includes("node_modules"))
-        .flatMap((file) => Deno.readTextFileSync(`${file.parentPath}/${file.name}`).match(CITATION) ?? [])
+        .map((file) => Deno.readTextFileSync(`${file.parentPath}/${file.name}`))
+    ).join("\n").replace(/["'] \+\s+["']/g, "");
+    const titles = Array.from(
+      source.matchAll(CITED_TITLE),
+      ([, title, page]) => `${page}#${title.toLowerCase().replaceAll(" ", "-")}`,
     );
-    assertGreater(cited.length, 0);
+    assertGreater(titles.length, 0);
+    const cited = [...source.match(CITATION)!, ...titles];
     assertEquals([...new Set(cited)].filter((path) => !resolves(new URL(path, ROOT))), []);
   });
 

@@ -48,7 +48,11 @@ export async function serviceCluster(edit = (server: string): string => server) 
     const [program, ...args] = id === 3 && usesNode
       ? ["node", await bundleForNode(cwd, file)]
       : [Deno.execPath(), "run", "-A", CONFIG, file];
-    const child = children[id] = spawnProcess(program, [...args, `${id}`], { cwd, env, stderr: "piped" });
+    const child = children[id] = spawnProcess(program, [...args, `${id}`], {
+      cwd,
+      env: { ...env, SECRETS: "secrets" },
+      stderr: "piped",
+    });
     const lines: string[] = logs[id] = [];
     const stderr = child.stderr.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
     const logged = stderr.pipeTo(new WritableStream({ write: (line) => void lines.push(line) }));

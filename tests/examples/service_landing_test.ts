@@ -21,13 +21,9 @@ async function runTests(cwd: string, file: string, expectedCode: number): Promis
   }));
 }
 
-landingTest("the service guide is strict TypeScript, and its test passes without a warning", async () => {
+landingTest("the service guide and its later releases are strict TypeScript", async () => {
   const cwd = saveServiceGuide();
   await succeed(cwd, Deno.execPath(), "check", CONFIG, ...Array.from(Deno.readDirSync(cwd), ({ name }) => name));
-  for (const output of await runTests(cwd, "auction_test.ts", 0)) {
-    assertMatch(output, /1 passed|pass 1/);
-    assertEquals(output.match(/raftfold:.*/g), null);
-  }
 });
 
 landingTest(
@@ -52,7 +48,10 @@ landingTest(
     assertGreater((await get(3, lot)).endsAt, Date.now());
 
     await succeed(cwd, "cp", "-r", "data/1", "copy");
-    for (const output of await runTests(cwd, "release_test.ts", 0)) assertMatch(output, /2 passed|pass 2/);
+    for (const output of await runTests(cwd, "release_test.ts", 0)) {
+      assertMatch(output, /2 passed|pass 2/);
+      assertEquals(output.match(/raftfold:.*/g), null); // a warning
+    }
     for (const id of IDS) {
       assertEquals((await get(id, 0)).bids, undefined);
       await stop(id);
@@ -88,7 +87,7 @@ landingTest(
       const brief = await post(1, "/open?seconds=1", `brief ${++attempts}`);
       return await post(1, bidOn(brief, 7)) === "accepted" && brief;
     });
-    await waitFor("the delivery", async () => sales.length >= 2 && (await get(3, 0)).outbox.length === 0);
+    await waitFor("the delivery", async () => sales.length >= 2 && (await get(3, 0)).unsent.length === 0);
     assertEquals(sales.slice(0, 2), [[`lot-${sold}`, 7], [`lot-${sold}`, 7]]);
     assertEquals(Object.keys((await get(3, 0)).lots), [`${lot}`]);
     await Promise.all(IDS.map(stop));

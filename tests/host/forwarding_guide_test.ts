@@ -9,7 +9,7 @@ import { landingTest, releaseTest } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
 import { bundleSource, codeBlocksOf } from "./manual_programs.ts";
 
-const guideBlocks = () => codeBlocksOf("docs/guides/own-host.md", "Serve requests at any node");
+const counter = () => codeBlocksOf("docs/guides/own-host.md", "Serve requests at any node")[0];
 
 function kill(process: Deno.ChildProcess) {
   process.kill("SIGKILL");
@@ -43,22 +43,21 @@ function threeNodes(cwd: string, commandOf: (id: number) => readonly string[]) {
 const DENO_RUN = [Deno.execPath(), "run", "-qA"];
 
 landingTest("the guide's counter limits its requests to a peer that never answers", async () => {
-  const source = guideBlocks()[0].match(/^const pending[^]*?^}$/m)![0];
-  const requests: URL[] = [];
-  const fetch = (url: URL) => (requests.push(url), new Promise(() => {}));
-  const urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
-  const send = new Function("urls", "env", "fetch", "AbortSignal", `${source}; return send;`)(urls, {}, fetch, {
-    timeout() {},
-  });
+  const source = `export const requests = [];
+    const fetch = (url) => (requests.push(url), new Promise(() => {}));
+    const [urls, SECRET, AbortSignal] = [["http://127.0.0.1:1", "http://127.0.0.1:2"], "", { timeout() {} }];
+    ${counter().match(/^const pending[^]*?^}$/m)![0]}
+    export { send };`;
+  const { requests, send } = await import(`data:application/typescript,${encodeURIComponent(source)}`);
   for (let i = 0; i < 64; i++) send(1, {});
   await assertRejects(() => send(1, {}), Error, "64 unanswered requests");
   send(2, {});
-  assertEquals(requests.map(({ port }) => port), [...Array(64).fill("1"), "2"]);
+  assertEquals(requests.map(({ port }: URL) => port), [...Array(64).fill("1"), "2"]);
 });
 
 releaseTest("the guide's counter serves in Deno, Node and Bun, while any one node is down", async () => {
   const cwd = tempDirectory();
-  Deno.writeTextFileSync(`${cwd}/counter.mjs`, await bundleSource(guideBlocks()[0]));
+  Deno.writeTextFileSync(`${cwd}/counter.mjs`, await bundleSource(counter()));
   const runtimes = [undefined, await find(["node"]), await find(["bun"])].map((found) => found ? [found] : DENO_RUN);
   const { ask, serve, start } = threeNodes(cwd, (id) => [...runtimes[id - 1], "counter.mjs"]);
   const processes = [1, 2, 3].map((id) => start(id, "--new"));
@@ -75,8 +74,8 @@ releaseTest("the guide's counter serves in Deno, Node and Bun, while any one nod
   await Promise.all(processes.map(kill));
 });
 
-landingTest("the guide's machine applies a repeated id once, and repeats its reply", () => {
-  const apply = new Function(`return ${guideBlocks()[1]}`)();
+landingTest("the reference's machine applies a repeated id once, and repeats its reply", () => {
+  const apply = new Function(`return ${codeBlocksOf("docs/reference/start-host.md", "The host")[0]}`)();
   const state = { count: 0, replies: {} };
   assertEquals(["a", "__proto__", "a", "__proto__"].map((id, i) => apply(state, { id, add: 2 }, i)[1]), [2, 4, 2, 4]);
 });

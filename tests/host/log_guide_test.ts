@@ -1,4 +1,4 @@
-/** The commands of the guide "From a log to a test" print what it shows, in a project that has copied the example. */
+/** The way from a log to a test, and the reference's tests from logs, in a project that has copied the example. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { cpSync } from "node:fs";
 import { type KeyValueHost, keyValueMachine } from "../../docs/examples/host/machine.ts";
@@ -11,8 +11,25 @@ import { assertShows } from "../replay/shown_output.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
+import { codeBlocksOf } from "./manual_programs.ts";
 
-/** What the guide asks of its reader, with the project's storage. Time is simulated, and pauses during a write. */
+const FAULTY_STORAGE = `import type { HostStorage } from "@raftfold/raftfold/host";
+  import { openFileStorage } from "@raftfold/raftfold/host/file";
+
+  export async function openFile(path: string, options: { isNew: boolean }): Promise<HostStorage> {
+    const file = await openFileStorage(path, options);
+    return { ...file, write: (write) => file.write({ ...write, hardState: { ...write.hardState, vote: null } }) };
+  }`;
+
+const STORAGE_TEST = `import { checkStorage } from "@raftfold/raftfold/host";
+  import { openFile } from "./host/file_storage.ts";
+
+  Deno.test("the storage keeps its writes", async () => {
+    const directory = await Deno.makeTempDir();
+    await checkStorage((name, options) => openFile(directory + "/" + name, options), { large: true });
+  });`;
+
+/** Starts and restarts three nodes, with the project's storage. Time is simulated, and pauses during a write. */
 async function recordNodes(project: string, commands: readonly string[] = []): Promise<void> {
   const source = Deno.readTextFileSync(`${project}/host/file_storage.ts`)
     .replace(/"(@raftfold\/[^"]+)"/g, (_, name) => JSON.stringify(import.meta.resolve(name)));
@@ -49,8 +66,7 @@ async function recordNodes(project: string, commands: readonly string[] = []): P
   }
 }
 
-releaseTest("the commands of docs/guides/replay.md lead from a log to a test that fails until the fix", async () => {
-  const page = Deno.readTextFileSync(`${ROOT}/docs/guides/replay.md`);
+releaseTest("the logs of the example lead to tests that fail until the fix", async () => {
   const cwd = tempDirectory();
   const { imports } = JSON.parse(Deno.readTextFileSync(`${ROOT}/import_map.json`));
   const packages = Object.entries(imports).filter(([, target]) => String(target).startsWith("npm:"));
@@ -68,25 +84,35 @@ releaseTest("the commands of docs/guides/replay.md lead from a log to a test tha
     return stdout.trimEnd().replace(/ \(\d+m?s\)$/gm, "").split("\n");
   };
 
-  const [faultyStorage, storageTest, machineTest, hostTest] = Array.from(
-    page.matchAll(/^```ts ignore\n([\s\S]*?)^```$/gm),
-    ([, code]) => code,
-  );
-  Deno.writeTextFileSync(`${cwd}/storage_test.ts`, storageTest);
+  const [hostTest] = codeBlocksOf("docs/reference/shells.md", "Test your shell");
+  const [machineTest] = codeBlocksOf("docs/reference/machines.md", "`checkMachine`");
+  Deno.writeTextFileSync(`${cwd}/storage_test.ts`, STORAGE_TEST);
   const correct = Deno.readTextFileSync(`${cwd}/host/file_storage.ts`);
-  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, faultyStorage);
+  Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, FAULTY_STORAGE);
   await recordNodes(cwd);
 
-  const blocks = [...page.matchAll(/^```console\n\$ (.*)\n([\s\S]*?)\n```$/gm)];
-  for (const [i, [, command, shown]] of blocks.entries()) {
-    assertShows(shown.split("\n"), await run(command, [1, 0, 1][i]));
-  }
+  const replay = "deno run -R @raftfold/raftfold/cli replay --strict logs";
+  assertShows([
+    "…",
+    "  Hint (host-rule-2): node 1 restarts without the vote for node 1 that it had stored in term 1.",
+    "…",
+    "Verdict: failed: the host breaks its contract (host-rule-2).",
+  ], await run(replay, 1));
+  assertShows([
+    "…",
+    "  line 2: node 1 gets 10 ticks: role follower → pre-candidate",
+    "…",
+    "  line 10: node 1 restarts as a follower in term 1, with no vote, last entry 1/1, commit 0 and voters 1, 2 and 3",
+    "…",
+  ], await run("deno run -RW @raftfold/raftfold/cli shrink logs", 0));
+  assertShows(["…", "the storage keeps its writes ... FAILED", "…"], await run("deno test -RW storage_test.ts", 1));
   Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, correct);
-  await run(blocks[2][1], 0);
+  await run("deno test -RW storage_test.ts", 0);
 
   Deno.removeSync(`${cwd}/logs`, { recursive: true });
   await recordNodes(cwd);
-  await run(blocks[0][1], 0);
+  await run(replay, 0);
+  const page = Deno.readTextFileSync(`${ROOT}/docs/reference/shells.md`);
   const [exportLog, testWholeLog] = /^```sh\n([\s\S]*?)\n```$/m.exec(page)![1].split("\n");
   await run(exportLog, 0);
   Deno.writeTextFileSync(`${cwd}/host_test.ts`, hostTest);

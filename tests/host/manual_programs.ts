@@ -8,14 +8,14 @@ import { tempDirectory } from "../support/directory.ts";
 /** The JavaScript and TypeScript blocks in one section of a page. */
 export function codeBlocksOf(page: string, heading: string): readonly string[] {
   const section = Deno.readTextFileSync(new URL(page, ROOT)).split(/^## /m).find((text) => text.startsWith(heading));
-  return Array.from(section?.matchAll(/^```[jt]s\n(.*?)^```$/gms) ?? [], ([, code]) => code);
+  return Array.from(section?.matchAll(/^```[jt]s(?: ignore)?\n(.*?)^```$/gms) ?? [], ([, code]) => code);
 }
 
-/** Bundles JavaScript that may import raftfold, fp-ts and the example's directory `host/`. */
+/** Bundles a program that may import raftfold, fp-ts and the example's directory `host/`. */
 export function bundleSource(source: string, ...flags: readonly string[]): Promise<string> {
   const directory = tempDirectory();
   cpSync(new URL("docs/examples/host", ROOT), `${directory}/host`, { recursive: true });
-  Deno.writeTextFileSync(`${directory}/main.mjs`, source);
+  Deno.writeTextFileSync(`${directory}/main.mts`, source);
   const config = fileURLToPath(new URL("deno.json", ROOT));
-  return bundle(pathToFileURL(`${directory}/`), "main.mjs", `--config=${config}`, ...flags);
+  return bundle(pathToFileURL(`${directory}/`), "main.mts", `--config=${config}`, ...flags);
 }

@@ -13,18 +13,30 @@ import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
 import { readFragments } from "../examples/fragments.ts";
+import { readLessons } from "../examples/lessons.ts";
+import { followLesson, relocation } from "../examples/terminal.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
 
 describe("the package from JSR", LANDING, () => {
   const examples = runsLongTests ? readExamples() : [];
+  const lessons = runsLongTests ? readLessons() : [];
   const started: ReturnType<typeof spawn>[] = [];
   let reference: Reference;
   let directory: string, project: string, registry: Deno.HttpServer<Deno.NetAddr>;
 
+  const environment = () => ({ JSR_URL: `http://127.0.0.1:${registry.addr.port}/`, DENO_DIR: `${directory}/cache` });
+
+  /** A page may import the files of an earlier one. */
+  function saveLessons(cwd: string, edit = (code: string): string => code): void {
+    Deno.mkdirSync(cwd);
+    for (const [name, code] of lessons.flatMap(({ files }) => Object.entries(files))) {
+      Deno.writeTextFileSync(`${cwd}/${name}`, edit(code));
+    }
+  }
+
   function spawn(args: string[], cwd = project) {
-    const env = { JSR_URL: `http://127.0.0.1:${registry.addr.port}/`, DENO_DIR: `${directory}/cache`, NO_COLOR: "1" };
-    const child = spawnProcess(Deno.execPath(), args, { cwd, env, stdout: "piped", stderr: "piped" });
+    const child = spawnProcess(Deno.execPath(), args, { cwd, env: environment(), stdout: "piped", stderr: "piped" });
     const seen = { stdout: "", stderr: "", exited: false };
     const collect = async (name: "stdout" | "stderr") => {
       for await (const text of child[name].pipeThrough(new TextDecoderStream())) seen[name] += text;
@@ -80,6 +92,7 @@ describe("the package from JSR", LANDING, () => {
     for (const { code, name } of readFragments()) await Deno.writeTextFile(`${project}/${name}`, code);
     cpSync(new URL("docs/deploy/app", ROOT), `${project}/app`, { recursive: true });
     copyExampleHost(project);
+    saveLessons(`${project}/lessons`);
     reference = await readReference();
     await Deno.mkdir(`${project}/reference`);
     for (const { code, name } of reference.examples) await Deno.writeTextFile(`${project}/reference/${name}.ts`, code);
@@ -128,6 +141,26 @@ describe("the package from JSR", LANDING, () => {
     });
   }
 
+  for (const lesson of lessons) {
+    it(`prints what the page "${lesson.title}" shows`, async () => {
+      const [cwd, relocate] = [`${project}/${lesson.name}`, relocation(lesson)];
+      saveLessons(cwd, relocate);
+      await followLesson(lesson, relocate, cwd, environment());
+    });
+  }
+
+  it("passes the manual's failing tests after the fixes that it names", RELEASE, async () => {
+    const cwd = `${project}/fixed`;
+    saveLessons(
+      cwd,
+      (code) =>
+        code.replace(/inner\.write\(.*the bug/, "inner.write(write),").replace(/null; \/\/ the bug: it should be /, ""),
+    );
+    await run(["test", "storage_test.ts", "election_test.ts"], cwd);
+    await run(["run", "-W", "record.ts"], cwd);
+    await run([...CLI, "replay", "--strict", "run.jsonl"], cwd);
+  });
+
   it("replays the log that the README's election saves", async () => {
     const cwd = `${project}/${examples.findIndex(({ code }) => code.includes("election.jsonl"))}`;
     const [, leader] = /right: \{ id: (\d)/.exec(await run(["run", "-W", "main.ts"], cwd))!;
@@ -137,8 +170,8 @@ describe("the package from JSR", LANDING, () => {
     );
   });
 
-  it("checks and runs ordinary fp-ts code with the guide's deno.json", RELEASE, async () => {
-    const guide = await Deno.readTextFile(new URL("docs/guides/installing.md", ROOT));
+  it("checks and runs ordinary fp-ts code with the manual's deno.json", RELEASE, async () => {
+    const guide = await Deno.readTextFile(new URL("docs/reference/package.md", ROOT));
     const cwd = `${directory}/fp-ts`;
     await Deno.mkdir(cwd);
     await Deno.writeTextFile(`${cwd}/deno.json`, /^```json\r?\n(\{\s+"nodeModulesDir".*?)^```/ms.exec(guide)![1]);

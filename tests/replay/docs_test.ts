@@ -6,7 +6,9 @@ import { tempDirectory } from "../support/directory.ts";
 import { assertShows } from "./shown_output.ts";
 
 const PAGES = await Promise.all(
-  ["debugger", "other-rafts"].map((name) => Deno.readTextFile(`${ROOT}/docs/guides/${name}.md`).catch(() => "")),
+  ["guides/debugger", "reference/other-raft-logs"].map((name) =>
+    Deno.readTextFile(`${ROOT}/docs/${name}.md`).catch(() => "")
+  ),
 );
 
 for (const [, command, shown] of PAGES.join("").matchAll(/^```console\n\$ deno task (.*)\n([\s\S]*?)^```$/gm)) {

@@ -42,7 +42,7 @@ describe("the comment of core/mod.ts", { ignore: !isGranted("read") }, () => {
 
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
   it("gives the size of each part", LANDING, async () => {
-    const rows = [...read("docs/reference/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];
+    const rows = [...read("docs/maintainers/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];
     assertEquals(rows.length, 9);
     for (const [, directory, glob, stated] of rows) {
       const base = new URL(directory, ROOT);
@@ -61,7 +61,7 @@ describe("the page of parts", { ignore: !isGranted("read") }, () => {
   });
 
   it("says how much a program loads", () => {
-    const [core, root] = read("docs/reference/parts.md").matchAll(/loads\sabout\s([\d,]+)/g);
+    const [core, root] = read("docs/maintainers/parts.md").matchAll(/loads\sabout\s([\d,]+)/g);
     assertSize("/core", core[1], loadedBy("core/mod.ts"));
     const loaded = loadedBy("mod.ts");
     assertSize("the root", root[1], loaded);

@@ -7,6 +7,7 @@ import "../examples/cron_test.ts";
 import "../examples/examples_test.ts";
 import "../examples/feature_flags_test.ts";
 import "../examples/job_queue_test.ts";
+import "../examples/lessons_test.ts";
 import "../examples/machines_test.ts";
 import "../examples/pages_test.ts";
 import "../examples/permissions_test.ts";

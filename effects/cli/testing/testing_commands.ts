@@ -126,7 +126,7 @@ export const fuzzCommand = command({
   summary: "run your own Raft, in any language, under seeded faults",
   description: "Runs a program that hosts your nodes under loss, duplication, delay, partitions and restarts. The " +
     "program answers each JSON line on its standard input with one on its standard output; docs/guides/fuzz.md has " +
-    "adapters for Python, TinyKV and MIT 6.5840, and shows how to add snapshots. " +
+    "an adapter for Python, and leads to those for TinyKV and MIT 6.5840, and to snapshots. " +
     "A bug that only delays progress gets a warning, and exit code 0. " +
     "Exit code 1 if a node breaks a safety rule, crashes, hangs or does not recover, and 2 if the " +
     "program does not start or prints something else.",

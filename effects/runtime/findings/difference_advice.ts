@@ -19,7 +19,7 @@ export const REPLAY_ADVICE: string = [
   "To accept it, start without `strictReplay`, call `compact()`, and restart.",
   "If `apply` is not deterministic, no code can reproduce this history: deploy the fix without `strictReplay`, call " +
   "`compact()` at the node whose state you keep and `repairFrom(id)` at the others, restart them, and set the option again.",
-  "See docs/reference/integrity.md#undo-or-accept-a-change.",
+  "See docs/guides/troubleshooting.md#undo-or-accept-a-change.",
 ].join(" ");
 
 /** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
@@ -33,6 +33,6 @@ export function replicaAdvice(protocols: readonly string[]): string {
     OTHER_CAUSES,
     "Then deploy the old code or a fix, without `strictReplay`. If the nodes still differ, call `compact()` at the one " +
     "whose state you keep and `repairFrom(id)` at the others. Restart them, and set the option again if you use it.",
-    "See docs/reference/integrity.md#nondeterministic-history.",
+    "See docs/guides/troubleshooting.md#nondeterministic-history.",
   ].join(" ");
 }

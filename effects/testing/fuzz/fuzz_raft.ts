@@ -78,7 +78,7 @@ export function fuzzRaft(
  *
  * `createNode` is called for each start of a node. It returns `receive(message, from)`, `propose(command)` and
  * optionally `tick()`. The options are `seeds`, `nodes`, `without`, `electionMs`, `tickMs` and `globals`.
- * `docs/guides/fuzz.md` describes them, and has adapters for messages and for RPCs.
+ * `docs/reference/fuzzer.md` describes them, and has an adapter for RPCs.
  */
 export function fuzzRaft(
   createNode: (host: RaftHost) => FuzzedNode | Promise<FuzzedNode>,

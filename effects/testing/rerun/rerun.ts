@@ -20,7 +20,7 @@ const MAX_WRITES_BEFORE_CRASH = 4;
  * crashes. The host itself writes, applies, and restarts from what it has stored. A log that shows a mistake is repeated
  * up to that mistake, and any other log to its end.
  *
- * An error that begins with "rerun cannot" is about the test, and proves no mistake. `docs/guides/replay.md` has an example.
+ * An error that begins with "rerun cannot" is about the test, and proves no mistake. `docs/reference/shells.md` has an example.
  */
 export async function rerun(log: string | Bytes | Iterable<string>, start: StartHost): Promise<void> {
   const { findings, steps } = read(log);

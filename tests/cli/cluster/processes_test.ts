@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
-import { freeAddresses } from "../../support/ports.ts";
+import { freeAddresses, freePortsForStart } from "../../support/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { CapturedOutput } from "../captured_output.ts";
 import { left, right } from "../../support/either.ts";
@@ -160,7 +160,7 @@ test("a corrupt log fails startup with exit code 2, naming the file and offset",
 });
 
 test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made) => {
-  const port = freeBase();
+  const port = freePortsForStart();
   const start = () => made(new Started(["start", "--data", folder, "--port", `${port}`, "--json"]));
   const first = start();
   assertEquals(JSON.parse(await first.line()).nodes.map(({ id }: { readonly id: number }) => id), [1, 2, 3]);
@@ -185,7 +185,7 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
 });
 
 test("start prints the process id of each node, and restarts a node that is killed", async (folder, made) => {
-  const port = freeBase();
+  const port = freePortsForStart();
   const started = made(new Started(["start", "--data", folder, "--port", `${port}`, "--nodes", "1", "--no-view"]));
   const pid = Number(/node 1 .* pid (\d+)/.exec(await started.line())?.[1]);
   assertEquals(await ask(`127.0.0.1:${port}`, "SET", "key", "value"), "OK");
@@ -196,7 +196,7 @@ test("start prints the process id of each node, and restarts a node that is kill
 });
 
 test("if one node cannot start, all are stopped and its error is shown", async (folder) => {
-  const port = freeBase();
+  const port = freePortsForStart();
   const taken = Deno.listen({ hostname: "127.0.0.1", port: port + 1 });
   const [code, out, err] = await run("start", "--data", folder, "--port", `${port}`);
   taken.close();
@@ -248,23 +248,5 @@ class Started {
     this.#isOver = true;
     await this.#lines.cancel();
     return [code, await this.#errors];
-  }
-}
-
-/** Finds a `--port` for which all nine ports of `start` are free. */
-function freeBase(): number {
-  for (;;) {
-    const base = Number(freeAddresses(1)[0].split(":")[1]);
-    if (base > 65_000) continue;
-    const ports = [0, 1, 2].flatMap((i) => [base + i, base + 100 + i, base + 200 + i]);
-    const listeners: Deno.Listener[] = [];
-    try {
-      for (const port of ports) listeners.push(Deno.listen({ hostname: "127.0.0.1", port }));
-      return base;
-    } catch {
-      // A port is in use, so try another base.
-    } finally {
-      for (const listener of listeners) listener.close();
-    }
   }
 }

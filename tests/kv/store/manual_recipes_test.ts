@@ -1,4 +1,4 @@
-// Follows the recipes of docs/reference/integrity.md with the `sqlite3` program.
+// Follows the recipes of docs/reference/raftkv-storage.md with the `sqlite3` program.
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes } from "@std/assert";
@@ -37,7 +37,7 @@ const KEYS = 40;
 
 /** Runs the first shell block below `heading` in the data directory, and returns its output. */
 async function follow(heading: string, data: string): Promise<string> {
-  const page = Deno.readTextFileSync(new URL("docs/reference/integrity.md", ROOT));
+  const page = Deno.readTextFileSync(new URL("docs/reference/raftkv-storage.md", ROOT));
   const [, script] = /^```sh\n(.*?)^```$/ms.exec(page.split(`\n## ${heading}\n`)[1]) ?? [];
   const { code, stderr, stdout } = await runProcess("sh", ["-ec", script], { cwd: data });
   assertEquals({ code, stderr }, { code: 0, stderr: "" });

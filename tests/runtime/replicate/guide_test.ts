@@ -1,6 +1,7 @@
-/** Runs the programs of the quickstart and of some recipes as real processes. */
+/** Runs the manual's jobs and stores, and some recipes, as real processes. */
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
+import { readLessons } from "../../examples/lessons.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -9,13 +10,15 @@ import { waitFor } from "../../support/wait.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
-/** `block` is a position in the quickstart, or the heading of a recipe. */
-async function example(block: number | string, edit = (source: string): string => source) {
-  const page = (name: string): string => Deno.readTextFileSync(new URL(`docs/guides/${name}.md`, ROOT));
-  const [guide, index] = typeof block === "number"
-    ? [page("quickstart"), block]
-    : [page("recipes").split(`## ${block}`)[1], 0];
-  const source = edit([...guide.matchAll(/```ts.*\n([^]*?)```/g)][index][1]);
+/** `name` is a file of the numbered pages or of `docs/examples/recipes/`, or a heading in the recipes. */
+function sourceOf(name: string): string {
+  const read = (path: string): string => Deno.readTextFileSync(new URL(path, ROOT));
+  if (!name.endsWith(".ts")) return /```ts\n([^]*?)```/.exec(read("docs/guides/recipes.md").split(`## ${name}`)[1])![1];
+  return readLessons().find(({ files }) => name in files)?.files[name] ?? read(`docs/examples/recipes/${name}`);
+}
+
+async function example(name: string, edit = (source: string): string => source) {
+  const source = edit(sourceOf(name));
   const cwd = tempDirectory();
   await Deno.writeTextFile(
     `${cwd}/main.ts`,
@@ -51,8 +54,8 @@ function eventually<A>(find: () => A | undefined | false): Promise<A> {
   return waitFor(`${find}`, () => find() || undefined);
 }
 
-releaseTest("the quickstart job moves to another process with a higher fence", async () => {
-  await using program = await example(0);
+releaseTest("the manual's job moves to another process with a higher fence", async () => {
+  await using program = await example("leader.ts");
   const processes = [1, 2, 3].map(program.start);
   const fence = ({ output }: { output: string }): number => Number(/leading (\d+)/.exec(output)?.[1]);
   const first = await eventually(() => processes.find(fence));
@@ -67,8 +70,8 @@ releaseTest("the quickstart job moves to another process with a higher fence", a
   assertEquals([(await second.child.status).code, (await third.child.status).code], [0, 0]);
 });
 
-releaseTest("the quickstart store keeps its state when every process is killed", async () => {
-  await using program = await example(1);
+releaseTest("the manual's store keeps its state when every process is killed", async () => {
+  await using program = await example("todos.ts");
   // Only the subscriber's output counts: the result of a concurrent read may be older and still be printed later.
   const latest = ({ output }: { output: string }): string[] =>
     output.split("changed").at(-1)?.split("]")[0].match(/(?<=from )\d/g) ?? [];
@@ -80,8 +83,8 @@ releaseTest("the quickstart store keeps its state when every process is killed",
   assertEquals(latest(restarted).sort(), ["1", "1", "2", "2", "3"]);
 });
 
-releaseTest("the quickstart job with a store continues after the last saved invoice in another process", async () => {
-  await using program = await example(2);
+releaseTest("the manual's job with a store continues after the last saved invoice in another process", async () => {
+  await using program = await example("invoices.ts");
   const processes = [1, 2, 3].map(program.start);
   const invoices = ({ output }: { output: string }): number[] => output.match(/(?<=invoice )\d+/g)?.map(Number) ?? [];
   const first = await eventually(() => processes.find((process) => invoices(process).includes(2)));
@@ -91,7 +94,10 @@ releaseTest("the quickstart job with a store continues after the last saved invo
 });
 
 releaseTest("a store that was killed resumes with the last state that it showed, without a quorum", async () => {
-  await using program = await example(1, (source) => source.replace("store.subscribe", "console.log(store.state);$&"));
+  await using program = await example(
+    "todos.ts",
+    (source) => source.replace("store.subscribe", "console.log(store.state);$&"),
+  );
   const processes = [1, 2, 3].map(program.start);
   const count = (text: string): number => new Set(text.match(/from \d/g)).size;
   await eventually(() => processes.every(({ output }) => count(output) === 3));
@@ -102,7 +108,7 @@ releaseTest("a store that was killed resumes with the last state that it showed,
 
 releaseTest("a job refuses a reordered cluster instead of starting with an empty directory", async () => {
   const swap = "cluster: process.argv[2] === '2' ? cluster.toReversed().slice(1) : cluster.slice(0, 1),";
-  await using program = await example(0, (source) => source.replace("cluster, close", `${swap} close`));
+  await using program = await example("leader.ts", (source) => source.replace("cluster, close", `${swap} close`));
   const first = program.start(1);
   await eventually(() => first.output.includes("leading"));
   await first.kill();
@@ -113,7 +119,7 @@ releaseTest("a job refuses a reordered cluster instead of starting with an empty
 });
 
 releaseTest("the migration recipe runs no step again after a restart", async () => {
-  await using program = await example("A migration that runs once");
+  await using program = await example("migration.ts");
   for (const expected of [2, 0]) {
     const processes = [1, 2, 3].map(program.start);
     await eventually(() => processes.every(({ output }) => output.includes("serving")));
@@ -127,7 +133,7 @@ releaseTest("the migration recipe starts no further step after its abort", async
   const slow = (source: string): string =>
     source.replace(/(const execute =).*/, "$1 (sql: string, _: unknown) => (console.log(sql), delay(1_500));")
       .replace(/\["127.*\]/, '["127.0.0.1:1"]');
-  await using program = await example("A migration that runs once", slow);
+  await using program = await example("migration.ts", slow);
   const process = program.start(1);
   await eventually(() => process.output.includes("CREATE TABLE"));
   process.child.kill("SIGTERM");
@@ -178,7 +184,7 @@ releaseTest("the reload recipe keeps its store, and runs the new reducer and wor
       Deno.writeTextFileSync("edited.ts", source.replace("+ add", "+ 10 * add").replace("working", "edited"));
       await import(import.meta.resolve("./edited.ts"));
     }`;
-  await using program = await example("A module that is reloaded", (source) => source + reload);
+  await using program = await example("reloaded_module.ts", (source) => source + reload);
   const process = program.start(1);
   await eventually(() => /sum 11.*edited/s.test(process.output));
   assertEquals(process.errors, "");
@@ -193,7 +199,7 @@ releaseTest("the unit test recipe works while the global timers are frozen, and 
       await using store = await replicate(testOptions(), (sum) => sum + Date.now(), 0);
       console.log(name, await store.dispatch(null));
     }`;
-  await using program = await example("Unit tests", (source) => source + tests);
+  await using program = await example("test_options.ts", (source) => source + tests);
   const process = program.start(1);
   const { code } = await process.child.status;
   await process.kill();

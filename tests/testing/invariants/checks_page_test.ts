@@ -82,8 +82,8 @@ test("every invariant cited for a section of the paper exists", async () => {
   for (const guard of guards) assert(MAKERS.has(guard), guard);
 });
 
-test("the guide lists the faults of each profile", async () => {
-  const rows = rowsOf(await textOf("docs/guides/testing.md"));
+test("the reference lists the faults of each profile", async () => {
+  const rows = rowsOf(await textOf("docs/reference/simulator.md"));
   for (const profile of ["network", "crash", "disk", "members"] as const) {
     const [, listed] = rows.find(([name]) => name === `\`${profile}\``) ?? [];
     for (const [fault, value] of Object.entries(PROFILES[profile])) {

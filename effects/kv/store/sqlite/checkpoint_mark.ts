@@ -203,7 +203,7 @@ function corruption(problem: string): StateCorruption {
 function unverifiable(problem: string): StateCorruption {
   return new StateCorruption(
     `The database cannot be verified: ${problem}. ` +
-      'It may be intact: see "A database that cannot be verified" in docs/reference/integrity.md.',
+      'It may be intact: see "A database that cannot be verified" in docs/reference/raftkv-storage.md.',
   );
 }
 

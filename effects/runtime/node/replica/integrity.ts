@@ -137,8 +137,8 @@ export class Integrity {
     if (O.isNone(lost)) return;
     const what =
       `it lost log entries up to index ${lost.value.index} in a repair of its data, and waits for a member that has them`;
-    const advice = 'Start every member. If none has them, read "When repair is impossible" in ' +
-      "docs/reference/integrity.md before you restore a backup: the data may still be in this directory";
+    const advice = 'Start every member. If none has them, read "A node cannot repair itself" in ' +
+      "docs/guides/troubleshooting.md before you restore a backup: the data may still be in this directory";
     this.#alert("logLost", node.id, `${what}. ${advice}`);
     this.#log.tick();
   }
