@@ -9,6 +9,7 @@ import "../examples/feature_flags_test.ts";
 import "../examples/job_queue_test.ts";
 import "../examples/lessons_test.ts";
 import "../examples/machines_test.ts";
+import "../examples/options_test.ts";
 import "../examples/pages_test.ts";
 import "../examples/permissions_test.ts";
 import "../examples/prompts_test.ts";

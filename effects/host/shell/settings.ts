@@ -37,7 +37,9 @@ const DEFAULTS = {
 /** Releases without these options have refused them as own fields, but a program's class may have members of these names. */
 const NOT_INHERITED: readonly string[] = ["maxMessageBytes", "onStateChange", "onWarning"];
 
-const REQUIREMENTS: Readonly<Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>> = {
+export const REQUIREMENTS: Readonly<
+  Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>
+> = {
   id: ["a positive integer", isPositiveInteger],
   voters: ["a non-empty array of distinct positive integers", (ids) => areDistinctIds(ids) && ids.length > 0],
   storage: [

@@ -81,7 +81,7 @@ export type Verdict =
 /** Bounds a session whose client never acknowledges replies. */
 const MAX_REPLIES = 1_000;
 
-const DEFAULT_MAX_SESSIONS = 200_000;
+export const DEFAULT_MAX_SESSIONS = 200_000;
 
 /** Spreads the evictions after a burst over several entries, to bound latency. */
 const MAX_EVICTIONS_PER_ENTRY = 1_000;
