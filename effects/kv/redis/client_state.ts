@@ -30,6 +30,8 @@ export interface Client {
   tracking: boolean;
   /** Whether reads may be stale (`READONLY`). */
   readOnly: boolean;
+  /** Whether it has sent `CLUSTER SLOTS`, `SHARDS` or `INFO`, as only a Redis Cluster client does. */
+  isClusterClient: boolean;
   /** The open `MULTI` transaction. */
   transaction: Option<QueuedTransaction>;
   /** Watched keys: tokens, or observed values during a rolling upgrade. */
@@ -69,6 +71,7 @@ export function newClient(
     protocol: 2,
     tracking: false,
     readOnly,
+    isClusterClient: false,
     transaction: O.none,
     watched: [],
     topics: { channel: new Map(), pattern: new Map(), shard: new Map() },

@@ -78,9 +78,12 @@ export class RequestHandler {
     return this.#pipeline.unanswered;
   }
 
-  /** Whether the connection must close once the started requests are answered. */
+  /**
+   * Whether the connection must close once the started requests are answered. A cluster client looks for another node
+   * only after a disconnect. Any other client has no other node, and would only lose the state of its connection.
+   */
   get shouldHangUp(): boolean {
-    return this.#pipeline.shouldHangUp;
+    return this.#pipeline.hasReportedLostMajority && this.#context.client.isClusterClient;
   }
 
   get memory(): RequestMemory {
@@ -320,8 +323,8 @@ export class Pipeline {
     return this.#replies.unansweredBytes;
   }
 
-  get shouldHangUp(): boolean {
-    return this.#replies.shouldHangUp;
+  get hasReportedLostMajority(): boolean {
+    return this.#replies.hasReportedLostMajority;
   }
 
   /** Whether a `RunAlone` action is in flight. */
@@ -481,8 +484,8 @@ const MAX_WRITTEN_SLOTS = 1_024; // Written slots are dropped in batches of this
 
 /** Writes replies in request order, whatever order they complete in. */
 export class ReplyOrder {
-  /** Set when a node that has lost its majority replies `NoLeader`. Clients look for another node only after a disconnect. */
-  shouldHangUp = false;
+  /** Set when a node that has lost its majority replies `NoLeader`. */
+  hasReportedLostMajority = false;
   readonly #writer: ReplyWriter;
   readonly #server: Pick<ServerContext, "clock" | "counters" | "node">;
   #slots: Slot[] = [];
@@ -545,7 +548,7 @@ export class ReplyOrder {
   #write(reply: RespReply, putBack?: PutBack): void {
     if (reply.type !== "Error") return this.#writer.write(reply, putBack);
     this.#server.counters.errorReplies++;
-    this.shouldHangUp ||= isNoLeader(reply) && hasLostMajority(this.#server.node.status());
+    this.hasReportedLostMajority ||= isNoLeader(reply) && hasLostMajority(this.#server.node.status());
     this.#writer.write(withDiagnostics(reply, this.#server));
   }
 }

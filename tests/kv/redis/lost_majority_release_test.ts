@@ -69,20 +69,22 @@ releaseTest("the cluster client of node-redis leaves it when the program connect
 });
 
 releaseTest(
-  "a node that is cut off closes only the connections that get NoLeader",
+  "a node that is cut off closes only the connections of cluster clients that get NoLeader",
   async () => {
     await using cluster = await startCluster();
-    const [asking, writing] = [0, 1].map(() => new Redis(cluster.urls[0], { retryStrategy: null }));
+    const [asking, writing, plain] = [0, 1, 2].map(() => new Redis(cluster.urls[0], { retryStrategy: null }));
     try {
       assertEquals(await writing.set("key", "before"), "OK");
+      await writing.cluster("INFO");
       cluster.cutOffLeader();
       await waitFor("CLUSTERDOWN", () => asking.cluster("SLOTS").then(() => false, () => true));
       assertMatch(await asking.cluster("SHARDS").then(String, String), /CLUSTERDOWN This node has had no leader/);
+      await assertRejects(() => plain.set("key", "after"), Error, "REJECTED NoLeader");
       await assertRejects(() => writing.set("key", "after"), Error, "REJECTED NoLeader");
       await waitFor("the end of the connection", () => writing.status === "end");
-      assertEquals(await asking.ping(), "PONG");
+      assertEquals([await asking.ping(), await plain.ping()], ["PONG", "PONG"]);
     } finally {
-      for (const client of [asking, writing]) if (client.status !== "end") client.disconnect();
+      for (const client of [asking, writing, plain]) if (client.status !== "end") client.disconnect();
     }
   },
 );

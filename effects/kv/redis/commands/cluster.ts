@@ -110,7 +110,8 @@ function subcommand(
     since: "3.0.0",
     group: "cluster",
     complexity: "O(N)",
-    interpret(_, { server }): Action {
+    interpret(_, { client, server }): Action {
+      client.isClusterClient = true;
       const status = server.node.status();
       if (name !== "info" && hasLostMajority(status)) return answer(CLUSTER_DOWN);
       return answer(reply(nodesOf(server, status), status));
