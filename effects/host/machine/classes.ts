@@ -1,5 +1,4 @@
-// Finds how the instances of a user's class can be compared, from the names of its members and from what they do. Source
-// text is never read, because a comment or a compiler could change it.
+// Finds how the instances of a user's class can be compared, from the names of its members and from what they do.
 import { isInstance } from "../../runtime/realm.ts";
 
 export interface ClassTraits {
@@ -9,9 +8,9 @@ export interface ClassTraits {
   readonly items: string | symbol | undefined;
   /** Which of `toJSON` and `toString` it defines. */
   readonly conversions: readonly string[];
-  /** Its public getters, and its methods such as `getTotal()` and `isOpen()`. */
+  /** Its public getters, its methods such as `getTotal()` and `isOpen()`, and those that fill a cache. */
   readonly accessors: readonly string[];
-  /** Returns the public getters and methods without parameters that return `field` as it is. */
+  /** Returns the public getters and methods that return `field` as it is. */
   readonly membersReturning: (field: string) => readonly string[];
   readonly hasMembers: boolean;
   /** Whether a getter or a conversion needs something other than fields, as it does for a `#private` one. */
@@ -21,6 +20,15 @@ export interface ClassTraits {
 export const INTERNAL_PREFIX = /^[_$]+/;
 
 const EQUALS_METHODS = ["equals", "isEqual", "isSame", "eq"];
+
+// An arbitrary method could have effects, such as deleting a file. So a method that is not named like an accessor is
+// called only if its code has one of these forms.
+const RETURNS_FIELD = /^[^{]*\{\s*return this\.[\w$]+;?\s*\}$/;
+const CACHES_FIELD =
+  /return\s*\(?this\.[\w$]+\s*(?:\?\?|\|\|)=|if\s*\((?:!|typeof )?this\.([\w$]+).*this\.\1\s*=[^=].*return this\.\1/s;
+
+/** A string literal is matched too, because it may contain `//`. */
+const STRING_OR_COMMENT = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/[^\n]*|\/\*.*?\*\//gs;
 
 const BY_PROTOTYPE = new WeakMap<object, ClassTraits>();
 
@@ -41,18 +49,23 @@ function traitsOf(prototype: object): ClassTraits {
   }
   const isMethod = (key: string | symbol): boolean => typeof members[key]?.value === "function";
   const names = Object.keys(members).filter((name) => name !== "constructor");
-  const readers = names.filter((name) =>
+  const withoutParameters = names.filter((name) =>
     !INTERNAL_PREFIX.test(name) &&
     (members[name].get !== undefined || (isMethod(name) && members[name].value.length === 0))
   );
-  const getters = readers.filter((name) => !isMethod(name));
+  const getters = withoutParameters.filter((name) => !isMethod(name));
+  const hasForm = (name: string, form: RegExp): boolean => form.test(codeOf(members[name].value));
+  const accessors = withoutParameters.filter((name) =>
+    !isMethod(name) || /^(get|is|has)[A-Z]/.test(name) || hasForm(name, CACHES_FIELD)
+  );
+  const readers = withoutParameters.filter((name) => accessors.includes(name) || hasForm(name, RETURNS_FIELD));
   const conversions = ["toJSON", "toString"].filter(isMethod);
   const returning = new Map<string, readonly string[]>();
   return {
     equalsMethod: EQUALS_METHODS.find(isMethod),
     items: [Symbol.iterator, "toArray"].find(isMethod),
     conversions,
-    accessors: readers.filter((name) => !isMethod(name) || /^(get|is|has)[A-Z]/.test(name)),
+    accessors,
     membersReturning(field) {
       const found = returning.get(field) ?? readers.filter((name) => probe(members[name], field) === FIELD_VALUE);
       returning.set(field, found);
@@ -61,6 +74,11 @@ function traitsOf(prototype: object): ClassTraits {
     hasMembers: names.length > 0,
     hasPrivateData: [...getters, ...conversions].some((name) => isTypeError(probe(members[name], null))),
   };
+}
+
+/** The source of a method without its comments and the contents of its strings, which must not change a verdict. */
+function codeOf(method: unknown): string {
+  return Function.prototype.toString.call(method).replace(STRING_OR_COMMENT, "$1$1");
 }
 
 const FIELD_VALUE = Symbol("the value of the field");

@@ -1,10 +1,10 @@
 // `checkMachine` with real libraries, and its warnings.
-import { assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { ROOT } from "../../examples/manual.ts";
 import { runDeno } from "../../support/process.ts";
 import { VERDICTS } from "./library_machines.ts";
-import { commandsOf, storing } from "./machines.ts";
+import { commandsOf, inPlace, jsonOf, storing } from "./machines.ts";
 import { verdictOf } from "./verdict.ts";
 
 const commands = commandsOf(50);
@@ -14,6 +14,27 @@ for (const [name, [create, verdict]] of Object.entries(VERDICTS)) {
     assertMatch(verdictOf(create(), { commands }), verdict);
   });
 }
+
+Deno.test("checkMachine does not call a method that may have effects", () => {
+  let calls = 0;
+  class Ledger {
+    _version = 0;
+    constructor(readonly items: number[] = []) {}
+    toJSON() {
+      return this.items;
+    }
+    deleteExport() {
+      calls++;
+    }
+  }
+  const machine = inPlace(
+    new Ledger(),
+    (ledger, { n }) => (ledger._version++, ledger.items.push(n)),
+    jsonOf(undefined, (items) => new Ledger(items)),
+  );
+  assertMatch(verdictOf(machine, { commands }), /^warns.*Ledger\._version/);
+  assertEquals(calls, 0);
+});
 
 Deno.test("checkMachine does not blame the snapshot for a random choice that it cannot control", () => {
   const random = seededRandom(1);

@@ -119,6 +119,20 @@ class Commented extends Entity {
   }
 }
 
+/** Its caches are filled in the ways that people write them. */
+class Caching extends Shown {
+  declare letters?: string[];
+  declare size?: number;
+  sorted() {
+    if (!this.letters) this.letters = [...this.id];
+    return this.letters.slice();
+  }
+  length() {
+    if (this.id === "") return 0;
+    return this.size ??= this.id.length;
+  }
+}
+
 class Receipt {
   readonly #cents: number;
   readonly currency = "EUR";
@@ -268,6 +282,11 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     LOSES,
   ],
   "a lazy cache": [() => byId(Account, (_, key) => ({ text: `account ${key}` })), PASSES],
+  "a lazy cache whose method returns a copy": [() => byId(Caching, (_, key) => ({ letters: [...key] })), PASSES],
+  "a lazy cache whose method first reads another field": [
+    () => byId(Caching, (_, key) => ({ size: key.length })),
+    PASSES,
+  ],
   "a stale cache": [() => byId(Account, () => ({ text: "stale" })), LOSES],
   "a random internal field": [() => byId(Entity, () => ({ _token: Math.random() })), /^fails.*Math\.random/],
   "a decode that drops expired values": [
