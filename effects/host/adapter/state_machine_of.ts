@@ -65,11 +65,23 @@ export function stateMachineOf<
   });
   // Without `query`, the answer is the state.
   const stateCodec = logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>;
+  let applied = -1;
+  const snapshotMethods: Pick<StateMachine<unknown, unknown, unknown, unknown>, "snapshot" | "restore"> = {
+    async *snapshot() {
+      yield replica.save();
+    },
+    async restore(chunks) {
+      const copies: Bytes[] = []; // the node may reuse a chunk's memory
+      for await (const chunk of chunks) copies.push(new Uint8Array(chunk));
+      replica.restore(concatBytes(copies));
+      applied = -1;
+    },
+  };
   const hooks: AdapterHooks = {
     copy: copyData,
     hashState: machine.stateCodec === undefined ? (kind, index) => hashState(replica.state, kind, index) : undefined,
+    snapshotMethods,
   };
-  let applied = -1;
   return {
     ...{ [ADAPTER_HOOKS]: hooks }, // The spread keeps it out of the public type.
     codec: {
@@ -106,14 +118,6 @@ export function stateMachineOf<
       if (machine.stateCodec !== undefined) return orThrow("The state", stateCodec.decode(replica.save()));
       return copyData<unknown>(replica.state) as Answer;
     },
-    async *snapshot() {
-      yield replica.save();
-    },
-    async restore(chunks) {
-      const copies: Bytes[] = []; // the node may reuse a chunk's memory
-      for await (const chunk of chunks) copies.push(new Uint8Array(chunk));
-      replica.restore(concatBytes(copies));
-      applied = -1;
-    },
+    ...snapshotMethods,
   };
 }

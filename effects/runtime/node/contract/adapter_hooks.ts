@@ -9,6 +9,8 @@ export interface AdapterHooks {
    * leave out caches that differ between nodes.
    */
   readonly hashState?: (kind: "sample" | "whole", index: number) => string | null;
+  /** The adapter's own methods. A wrapper that replaces one may leave out a cache, so `hashState` then does not apply. */
+  readonly snapshotMethods?: Readonly<Record<"snapshot" | "restore", unknown>>;
   /** Copies a reply, so that its holders cannot change it for each other. */
   readonly copy: <A>(value: A) => A;
 }
@@ -17,7 +19,10 @@ export interface AdapterHooks {
 export function adapterHooksOf(machine: object): AdapterHooks | undefined {
   try {
     const hooks = Reflect.get(machine, ADAPTER_HOOKS);
-    return typeof hooks === "object" && typeof hooks?.copy === "function" ? hooks : undefined;
+    if (typeof hooks !== "object" || typeof hooks?.copy !== "function") return undefined;
+    const { copy, hashState, snapshotMethods }: AdapterHooks = hooks;
+    const isReplaced = Object.entries(snapshotMethods ?? {}).some(([name, own]) => Reflect.get(machine, name) !== own);
+    return { copy, hashState: isReplaced ? undefined : hashState };
   } catch {
     return undefined;
   }

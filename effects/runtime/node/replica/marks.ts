@@ -220,7 +220,8 @@ export function whyStrictReplayIsRefused(machine: MarkedMachine, settings: MarkS
       return "`strictReplay` needs the checks that `integrityCheckMs: 0` turns off. Remove one of the two options.";
     case "NoHash":
       return "`strictReplay` needs a hash of the state, and has one only for a machine of `stateMachineOf` without a " +
-        "`stateCodec`. Add a `digest` method to the state machine, as docs/reference/integrity.md shows, or remove the option.";
+        "`stateCodec`, whose `snapshot` and `restore` are not replaced. Add a `digest` method to the state machine, as " +
+        "docs/reference/integrity.md shows, or remove the option.";
     default:
       return null;
   }

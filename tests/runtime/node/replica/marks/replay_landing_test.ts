@@ -180,6 +180,23 @@ Deno.test("a machine with a stateCodec and a digest has no marks without strictR
   assertEquals(service.errors, []);
 });
 
+Deno.test("a wrapper whose own snapshot leaves out a cache raises no alarm", async () => {
+  const code = (): Options => {
+    const inner = raft.stateMachineOf(fee(2));
+    async function* snapshot() {
+      yield new TextEncoder().encode(JSON.stringify({ ...await inner.query(null), rows: {} }));
+    }
+    return { stateMachine: { ...inner, snapshot }, compaction: { entries: 4, keepEntries: 0 } };
+  };
+  await using service = new Service();
+  for (const id of IDS) await service.start(id, fee(2), code());
+  await service.write(6);
+  await service.start(1, fee(2), code());
+  await service.write(1);
+  await service.settle();
+  assertEquals(service.errors, []);
+});
+
 Deno.test("two changed nodes do not overwrite the one that is right", async () => {
   const code = (percent: number): Options => {
     const inner = raft.stateMachineOf(fee(percent));
