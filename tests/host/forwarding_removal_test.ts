@@ -65,6 +65,19 @@ Deno.test("forward: a request waits while its node catches up past an earlier re
   assertEquals(await cluster.until((await cluster.start(4)).propose("a")), E.right(1));
 });
 
+Deno.test("forward: a removed node that restarts gives the true reason to a caller with a short timeout", async () => {
+  await using cluster = await HostCluster.ledBy1([1, 2, 3], { forward: true });
+  right(await cluster.until(cluster.host(1).changeMembers({ remove: [3] })));
+  await cluster.clock.advance(300);
+  cluster.crash(3);
+  await cluster.clock.advance(300);
+  const host = await cluster.start(3);
+  const options = { timeoutMs: 500 };
+  for (const result of await cluster.until(Promise.all([host.propose("a", options), host.read(options)]))) {
+    assertEquals(failureOf(result), ["NotLeader", false]);
+  }
+});
+
 Deno.test("forward: a removed node that restarts waits for a moment, in case it is added again", async () => {
   await using cluster = await HostCluster.ledBy1([1, 2, 3], { forward: true });
   right(await cluster.until(cluster.host(1).changeMembers({ remove: [3] })));

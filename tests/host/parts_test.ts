@@ -30,7 +30,7 @@ function transfer(seed: number, receiverRestarts: boolean) {
   const below = (limit: number) => Math.floor(random.next() * limit);
   const maxMessageBytes = 1_024 + below(2) * below(3_000);
   const header = { from: LARGE, to: LARGE + 1, sender: "s".repeat(24), number: LARGE };
-  let sender = newPartSender({ header, maxMessageBytes, electionTick: 10 });
+  let sender = newPartSender({ header, maxMessageBytes, electionTick: 10 }, 1);
   let receiver: PartReceiver = [];
   const network: PartMessage[] = [];
   const [sent, delivered]: string[][] = [[], []];
@@ -65,7 +65,7 @@ function transfer(seed: number, receiverRestarts: boolean) {
       );
       give({ type: "Message", json: JSON.stringify(sent.at(-1)) });
     } else if (network.length === 0 || below(20) === 0) {
-      give({ type: "Tick" });
+      give({ type: "Tick", receivers: 1 });
     } else {
       const [message] = network.splice(below(network.length), 1);
       if (below(10) === 0) network.push(message);
@@ -89,10 +89,19 @@ Deno.test("parts: a receiver that restarts delivers only what was sent", () => {
   }
 });
 
+Deno.test("parts, PART-3: a transfer begins with two full parts, unless many peers may share the link", () => {
+  const fullParts = (maxMessageBytes: number, receivers: number) => {
+    const header = { from: 1, to: 2, sender: "s", number: 0 };
+    const sender = newPartSender({ header, maxMessageBytes, electionTick: 10 }, receivers);
+    return stepPartSender(sender, { type: "Message", json: JSON.stringify("x".repeat(200_000)) })[1].length - 1;
+  };
+  assertEquals([fullParts(100_000, 2), fullParts(16_384, 4), fullParts(100_000, 3)], [2, 2, 1]);
+});
+
 Deno.test("parts, PART-5: a receiver that has lost parts says so, which ends the transfer", () => {
   const header = { from: 2, to: 1, sender: "s", number: 0 };
   const json = JSON.stringify("x".repeat(9_000));
-  let [sender, parts] = stepPartSender(newPartSender({ header, maxMessageBytes: 1_024, electionTick: 10 }), {
+  let [sender, parts] = stepPartSender(newPartSender({ header, maxMessageBytes: 1_024, electionTick: 10 }, 1), {
     type: "Message",
     json,
   });

@@ -20,8 +20,7 @@ export interface Learned {
 }
 
 /**
- * A removed node that is started again is probably about to be added again, so it waits for this many election timeouts. That is
- * less than the default timeout, so a request still fails with the true reason.
+ * A removed node that is started again is probably about to be added again, so it waits for this many election timeouts.
  */
 export const REJOIN_TIMEOUTS_AT_START = 3;
 
@@ -52,6 +51,11 @@ export function routeOf(view: View, { endedTerm, offeredTerm, rejoinTicks }: Lea
   if (!view.members.includes(view.id)) return view.wasMember && rejoinTicks === 0 ? "Removed" : "Wait";
   if (O.isNone(view.lead) || view.term === endedTerm) return "Wait";
   return view.term === offeredTerm ? view.lead.value : "Unsupported"; // FWD-8
+}
+
+/** Whether the node has been removed, and no leader has written to it since its start. Its wait is then only a guess. */
+export function isProbablyRemoved(view: View, { offeredTerm }: Learned): boolean {
+  return view.wasMember && !view.members.includes(view.id) && offeredTerm === 0;
 }
 
 export function isRefusal(route: Route): route is "Unsupported" | "Removed" {

@@ -5,6 +5,7 @@
 //
 // For example, with 10 ticks per election timeout, the small part is acknowledged after 4 ticks. If a full part then takes
 // 5, it has queued for 1, and the window grows. If it takes 8, it has queued for 4, and the window shrinks.
+import type { Node } from "../../node.ts";
 import {
   MAX_SILENT_TIMEOUTS,
   MIN_MESSAGE_BYTES,
@@ -20,8 +21,9 @@ const MAX_PART_BYTES = 32 * 2 ** 10;
 const ENVELOPE_BYTES = 256;
 /** The first part of a transfer is so small that its delay shows the link's distance, whatever the link's speed. */
 const FIRST_PART_BYTES = MIN_MESSAGE_BYTES;
-/** Transfers to all peers begin at once, and may share one slow uplink. */
-const INITIAL_WINDOW = 1;
+const INITIAL_WINDOW = 2;
+/** A leader's transfers begin at once, and may share one slow uplink. Above this total, each begins with one part instead. */
+const MAX_INITIAL_BYTES = 128 * 2 ** 10;
 const MAX_WINDOW = 32;
 /** The longest round trip that counts as distance, in election timeouts. The rest of a delay counts as congestion. */
 const MAX_DISTANCE = 1 / 2;
@@ -79,7 +81,8 @@ export type PartSenderInput =
   /** The JSON of an append, a snapshot or a batch of commands. */
   | { readonly type: "Message"; readonly json: string }
   | PartResponse
-  | { readonly type: "Tick" }
+  /** `receivers` is the number of peers to which this node may send a transfer at once. */
+  | { readonly type: "Tick"; readonly receivers: number }
   /** The node's term has changed, so the messages are outdated, and must not delay new ones. */
   | { readonly type: "Cancel" };
 
@@ -88,15 +91,28 @@ export type PartSenderEffect = Part | { readonly type: "Whole"; readonly json: s
 
 type SenderStep = readonly [PartSender, readonly PartSenderEffect[]];
 
-export function newPartSender(settings: Pick<PartSender, "header" | "maxMessageBytes" | "electionTick">): PartSender {
+export function newPartSender(
+  settings: Pick<PartSender, "header" | "maxMessageBytes" | "electionTick">,
+  receivers: number,
+): PartSender {
   return {
     ...settings,
     transfer: null,
     waiting: [],
-    windowSize: INITIAL_WINDOW,
+    windowSize: initialWindow(settings.maxMessageBytes, receivers),
     delay: INITIAL_DELAY * settings.electionTick,
     ticks: 0,
   };
+}
+
+/** The number of peers to which a node may begin transfers at once. A follower sends only to its leader. */
+export function receiversOf(node: Node): number {
+  return node.role === "leader" ? node.configuration.members.length - 1 : 1;
+}
+
+function initialWindow(maxMessageBytes: number, receivers: number): number {
+  const total = receivers * INITIAL_WINDOW * Math.min(maxMessageBytes, MAX_PART_BYTES);
+  return total > MAX_INITIAL_BYTES ? 1 : INITIAL_WINDOW;
 }
 
 export function stepPartSender(state: PartSender, input: PartSenderInput): SenderStep {
@@ -108,7 +124,7 @@ export function stepPartSender(state: PartSender, input: PartSenderInput): Sende
     case "PartResponse":
       return sendNext(acknowledge(state, input));
     case "Tick":
-      return tick({ ...state, ticks: state.ticks + 1 });
+      return tick({ ...state, ticks: state.ticks + 1 }, input.receivers);
     case "Cancel":
       return cancel(state);
   }
@@ -217,10 +233,10 @@ function nextWindow({ electionTick, windowSize }: PartSender, { inFlight }: Tran
   return inFlight.length >= windowSize ? Math.min(windowSize + 1, MAX_WINDOW) : windowSize;
 }
 
-function tick(state: PartSender): SenderStep {
-  const { delay, electionTick, ticks, transfer } = state;
+function tick(state: PartSender, receivers: number): SenderStep {
+  const { delay, electionTick, maxMessageBytes, ticks, transfer } = state;
   // By the next transfer, other peers may share the link.
-  if (transfer === null) return [{ ...state, windowSize: INITIAL_WINDOW }, []];
+  if (transfer === null) return [{ ...state, windowSize: initialWindow(maxMessageBytes, receivers) }, []];
   const silentTicks = ticks - transfer.movedAt;
   if (silentTicks >= MAX_SILENT_TIMEOUTS * electionTick) return cancel(state);
   // PART-4. While the link pauses, nothing is overtaken, so only the first part is repeated, and ever more rarely.

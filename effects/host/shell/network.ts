@@ -7,6 +7,7 @@ import { MAX_TRANSFER_LENGTH, type PartMessage } from "../../../core/host/parts/
 import { isValidPart } from "../../../core/host/parts/receiver.ts";
 import { maxBytesOf, utf8Length } from "../../../core/host/parts/sizes.ts";
 import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
@@ -44,10 +45,10 @@ export class Network {
   #isClosed = false;
   #hasWarned = false;
 
-  constructor(settings: Settings, warn: Warn) {
+  constructor(settings: Settings, node: () => Node, warn: Warn) {
     this.#warn = warn;
     this.#settings = settings;
-    this.parts = new Parts(settings, (to, json) => this.#transmit(to, json));
+    this.parts = new Parts(settings, node, (to, json) => this.#transmit(to, json));
     this.#codec = peerMessageFor(settings.id);
   }
 

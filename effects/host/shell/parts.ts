@@ -7,8 +7,10 @@ import {
   newPartSender,
   type PartSender,
   type PartSenderInput,
+  receiversOf,
   stepPartSender,
 } from "../../../core/host/parts/sender.ts";
+import type { Node } from "../../../core/node.ts";
 import { randomName, systemRandom } from "../../runtime/random/random.ts";
 import type { Settings } from "./settings.ts";
 
@@ -16,10 +18,12 @@ export class Parts {
   readonly #settings: Settings;
   readonly #transmit: (to: NodeId, json: unknown) => unknown;
   readonly #senders = new Map<NodeId, PartSender>();
+  readonly #node: () => Node;
   #receiver: PartReceiver = [];
 
-  constructor(settings: Settings, transmit: (to: NodeId, json: unknown) => unknown) {
+  constructor(settings: Settings, node: () => Node, transmit: (to: NodeId, json: unknown) => unknown) {
     this.#settings = settings;
+    this.#node = node;
     this.#transmit = transmit;
   }
 
@@ -37,7 +41,7 @@ export class Parts {
       const { id: from, maxMessageBytes, raft: { electionTick } } = this.#settings;
       // Not from the host's `random`, whose seed would give a restarted node the same id.
       const header = { from, to, sender: randomName(systemRandom, 12), number: 0 };
-      this.#senders.set(to, newPartSender({ header, maxMessageBytes, electionTick }));
+      this.#senders.set(to, newPartSender({ header, maxMessageBytes, electionTick }, receiversOf(this.#node())));
     }
     this.#give(to, { type: "Message", json });
   }
@@ -58,7 +62,8 @@ export class Parts {
       type: "Tick",
       electionTick: this.#settings.raft.electionTick,
     });
-    for (const to of this.#senders.keys()) this.#give(to, { type: "Tick" });
+    const receivers = receiversOf(this.#node());
+    for (const to of this.#senders.keys()) this.#give(to, { type: "Tick", receivers });
   }
 
   cancel(): void {

@@ -72,6 +72,8 @@ interface RequestHost {
   leader(): O.Option<HostLeader>;
   /** The last error of `send`. */
   sendFailure(): { readonly cause: unknown } | undefined;
+  /** Whether proposals and reads wait only in case this removed node is added again. */
+  isProbablyRemoved(): boolean;
   /** Asks for a turn after the caller's other requests, so that those share a batch. */
   requestTurn(): void;
 }
@@ -207,15 +209,21 @@ export class Requests {
     if (this.#lastDeadline?.accepts(limits)) return this.#lastDeadline;
     const earlierFailure = this.#host.sendFailure();
     this.#lastDeadline = new Deadline(this.#settings.clock, limits, (request, type) => {
-      const sendFailure = this.#host.sendFailure();
-      const hasCause = type === "Timeout" && sendFailure !== earlierFailure;
       if (request.data.length > 0) this.futileWork.givenUp++;
-      request.finish(E.left(hasCause ? { type, ...sendFailure } : { type }));
+      request.finish(type === "Timeout" ? this.#timeoutOf(request, earlierFailure) : E.left({ type }));
       this.#host.requestTurn(); // another batch may have waited for this one
     });
     // A user's clock need not tell the time. And sharing costs a second timer, which does not pay for a single caller.
     if (this.#settings.clock === systemClock && this.#count > 0) this.#lastDeadline.openBriefly();
     return this.#lastDeadline;
+  }
+
+  /** `earlierFailure` is the last error of `send` from before the request. */
+  #timeoutOf({ batch }: Request, earlierFailure: unknown): Outcome<never> {
+    const isUnsent = batch.wait === "proposals sendable" || batch.wait === "reads sendable";
+    if (isUnsent && this.#host.isProbablyRemoved()) return FAILURES.Removed;
+    const sendFailure = this.#host.sendFailure();
+    return E.left(sendFailure === earlierFailure ? { type: "Timeout" } : { type: "Timeout", ...sendFailure });
   }
 
   #wait<A>(batch: Batch, data: Bytes, deadline: Deadline<Request>): ReturnType<Submit<A>> {

@@ -54,11 +54,12 @@ export class Turns {
   /** Starts from the result of the reducer's `start`. Calls `onClosed` once the storage is closed. */
   constructor(settings: Settings, replica: Replica, [node, outbox]: Step, onClosed: () => void) {
     this.#settings = settings;
-    this.#network = new Network(settings, this.warn);
+    this.#network = new Network(settings, () => this.driver.node, this.warn);
     this.driver = new Driver(node, replica, settings, this.#network, this.warn);
     this.requests = new Requests(settings, {
       leader: () => this.leader,
       sendFailure: () => this.#network.sendFailure,
+      isProbablyRemoved: () => this.forwarding?.sender.isProbablyRemoved ?? false,
       requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
     });
     this.driver.carryOut(outbox);

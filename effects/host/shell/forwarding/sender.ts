@@ -14,7 +14,7 @@ import {
   stepSender,
 } from "../../../../core/host/forwarding/sender.ts";
 import type { BatchResponse } from "../../../../core/host/forwarding/protocol.ts";
-import { routeOf } from "../../../../core/host/forwarding/route.ts";
+import { isProbablyRemoved, routeOf } from "../../../../core/host/forwarding/route.ts";
 import type { PeerMessage, Ticket } from "../../../../core/message.ts";
 import { randomName, systemRandom } from "../../../runtime/random/random.ts";
 import type { Driver } from "../driver.ts";
@@ -50,6 +50,10 @@ export class ForwardingSender {
     this.#driver = driver;
     this.#requests = requests;
     this.#network = network;
+  }
+
+  get isProbablyRemoved(): boolean {
+    return isProbablyRemoved(this.#driver.view, this.#state);
   }
 
   *propose(batch: Batch): Procedure<never> {

@@ -23,8 +23,8 @@ export const HOST_PARTS: readonly Mutant[] = [
     name: "parts-fixed-window",
     description: "PART-3. The window starts at its maximum, so parts starve the heartbeats.",
     file: "core/host/parts/sender.ts",
-    find: "INITIAL_WINDOW = 1",
-    replace: "INITIAL_WINDOW = 32",
+    find: "total > MAX_INITIAL_BYTES ? 1 : INITIAL_WINDOW",
+    replace: "32",
     ...caughtBy("parts, PART-3", "parts_landing_test.ts"),
   },
   {
