@@ -22,8 +22,7 @@ export interface StartHostOptions<State = undefined, Command = never, Reply = ne
    * Called with the machine's state after commands or a snapshot have been applied. Commands that are applied together cause
    * one call. Do not modify the state. If it throws or rejects, the host stops.
    */
-  // A class's own method of this name must not determine `State`. TypeScript before 5.4 has no `NoInfer` to say that.
-  onStateChange?(state: [State][State extends unknown ? 0 : never]): unknown;
+  onStateChange?(state: State): unknown;
   /**
    * The size of the largest message that `send` may get, in UTF-8 bytes of its JSON, and at least 1,024. Larger messages travel
    * in parts, which all nodes must understand: upgrade them to 0.14.0 first. Default: `Infinity`.

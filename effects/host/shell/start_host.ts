@@ -54,7 +54,14 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
   // With the first alternative, a type that is derived from this parameter does not need the options since 0.13.0.
-  options: HostOptions<State, Command, Reply> | StartHostOptions<State, Command, Reply>,
+  // `onStateChange` helps to determine `State` only beside a machine, because a class may have its own method of that name.
+  options:
+    | HostOptions<State, Command, Reply>
+    | Omit<StartHostOptions<State, Command, Reply>, "onStateChange">
+    | (
+      & Omit<StartHostOptions<State, Command, Reply>, "onStateChange">
+      & Pick<StartHostOptions<State, Command, Reply> & { readonly machine: unknown }, "machine" | "onStateChange">
+    ),
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {

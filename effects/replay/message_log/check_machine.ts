@@ -13,27 +13,6 @@ import { reasonOf } from "../../runtime/problem.ts";
 import { committedHistories } from "./committed_histories.ts";
 
 /**
- * Tests a machine of `stateMachineOf` on the `history` of a real node, which `readHistory` returns, and then on any
- * `commands`. Pass the node's `withTime`. With `previous`, the deployed machine, it also finds a changed rule. The other
- * signature describes the check. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
- */
-export function checkMachine<State, Command, Reply, Decoded = Command>(
-  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
-  options:
-    & {
-      /** The test's own commands. They follow the history and get its last log time, or 0 without a history. */
-      readonly commands?: Iterable<NotInferred<Proposed<Command, Decoded>>>;
-      /** The function that the node passes to `stateMachineOf`. Default: `apply` gets the decoded command. */
-      readonly withTime?: (command: NotInferred<Decoded>, time: number) => NotInferred<Command>;
-      /** The deployed machine, whose replies and states must not change. Default: none. */
-      readonly previous?: PreviousMachine;
-      /** Selects the part of a state that is compared. Default: all of it. */
-      readonly view?: (state: State) => unknown;
-    }
-    & ({ readonly history: NodeHistory } | { readonly commands: unknown; readonly withTime: unknown })
-    & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown }),
-): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
-/**
  * Tests that replicas of a machine would neither differ nor stop. It needs no cluster and no permission.
  *
  * It applies the `commands`, or the committed ones of a message `log`, to several copies of the machine: with other
@@ -41,6 +20,9 @@ export function checkMachine<State, Command, Reply, Decoded = Command>(
  * state with each snapshot in the log, and continues from that snapshot. It warns on the console about what it could not
  * check. `view` selects the part of a state that is compared. Default: all of it. `previous` is the deployed machine,
  * whose replies and states must not change.
+ *
+ * For a machine of `stateMachineOf`, pass the `history` of a real node, which `readHistory` returns, and the node's
+ * `withTime`. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
  *
  * ```ts
  * import { assertEquals, assertThrows } from "@std/assert";
@@ -61,14 +43,38 @@ export function checkMachine<State, Command, Reply, Decoded = Command>(
  * that were compared with the result of commands.
  * @throws An error with the first faulty command, the difference and its likely cause. Also if there is no command.
  */
-export function checkMachine<State, Command, Reply, Decoded = Command>(
+export function checkMachine<
+  State,
+  Command,
+  Reply,
+  Decoded = Command,
+  Stored extends NodeHistory | undefined = undefined,
+>(
   machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
+  // One signature, because a wrapper of the type `typeof checkMachine` could not call several.
   options:
     & (
       | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
+      | {
+        readonly commands: Iterable<NotInferred<Proposed<Command, Decoded>>>;
+        readonly log?: undefined;
+        readonly withTime: unknown;
+      }
+      | ([Stored] extends [NodeHistory]
+        ? { readonly commands?: undefined } & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
+        : never)
     )
-    & { readonly previous?: PreviousMachine; readonly view?: (state: State) => unknown },
+    & {
+      /** What `readHistory` returns. Any `commands` follow it, and get its last log time. Default: none. */
+      readonly history?: Stored | NodeHistory;
+      /** The function that the node passes to `stateMachineOf`. Default: `apply` gets the decoded command. */
+      readonly withTime?: (command: NotInferred<Decoded>, time: number) => NotInferred<Command>;
+      /** The deployed machine, whose replies and states must not change. Default: none. */
+      readonly previous?: PreviousMachine;
+      /** Selects the part of a state that is compared. Default: all of it. */
+      readonly view?: (state: State) => unknown;
+    },
 ): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
 export function checkMachine(
   untyped: object,

@@ -1,4 +1,5 @@
 // The types that 0.14.0 added, as programs write and infer them. This file is only type-checked.
+import { checkMachine } from "../../../../effects/replay/message_log/mod.ts";
 import type * as raft from "../../../../mod.ts";
 import { memoryHostStorage, startHost, stateMachineOf } from "../../../../mod.ts";
 
@@ -40,3 +41,13 @@ export const answers: raft.Codec<Notice[]> = stateMachineOf(board).codec.answer;
 export const explicit = stateMachineOf<Notice[], Notice, number, string, boolean>(board, {
   query: (notices, text) => notices.some((notice) => notice.text === text),
 });
+
+/** Only the annotation of `onStateChange` tells that the state is not always null. */
+export const startAnnotated = (): Promise<string | null> =>
+  startHost({
+    ...basic,
+    machine: { initial: null, apply: (_, name: string) => [name, null] },
+    onStateChange: (name: string | null) => name?.length,
+  }).then(({ state }) => state);
+
+export const wrappedCheck: typeof checkMachine = (machine, options) => checkMachine(machine, options);
