@@ -133,6 +133,8 @@ class StorageFile {
     const file = this.#openFile();
     const { end, missingBreaks, warning, writes } = readContents(file, this.#location.path, this.#trace);
     if (warning !== null) this.#warn(warning);
+    // Cutting off a torn first write leaves a blank file, which the next start must not take for an emptied one.
+    if (writes.length === 0) this.#trace.clear();
     for (const at of missingBreaks) file.write(LINE_BREAK, at);
     if (file.size() > end) file.truncate(end);
     // A killed process may have left its last write or rename in the page cache, and the node is about to rely on it.

@@ -175,6 +175,13 @@ test("a file of an earlier release is protected once it has been opened, and oth
   assertEquals(readFileSync(`${path}.lock`, "utf8"), "4711\n");
 });
 
+test("a file whose first write is torn opens again after it has been repaired", async () => {
+  const path = await newFile();
+  await reopen(path, [vote(1)]);
+  truncateSync(path, 20);
+  for (let starts = 0; starts < 2; starts++) assertEquals(await reopen(path), []);
+});
+
 test("a sole voter may follow the advice to cut off its damaged first write", async () => {
   const path = await newFile();
   await reopen(path, [vote(1)]);
