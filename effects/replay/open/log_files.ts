@@ -7,7 +7,6 @@ import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
 import { decodeLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
 import { LineRestorer } from "../message_log/lines/restore_lines.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
-import { ARCHIVE, isArchive } from "./archives.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -26,7 +25,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
-    if (info.isFile() && await isArchive(path)) throw new BadInput(`--logs: ${path}: ${ARCHIVE}.`);
+
     const inFolder = info.isDirectory() ? await textLogsIn(path.replace(/\/+$/, "")) : [path];
     if (inFolder.length === 0) {
       throw new BadInput(`--logs: ${path}: no log files were found in this directory. Pass the files by name.`);

@@ -1,7 +1,7 @@
 // Finds the recordings below a directory that its search does not read, and says why: they are renamed, compressed, archived,
 // linked, or elsewhere than the others.
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
-import { basename, dirname } from "node:path";
+import { basename } from "node:path";
 import * as O from "fp-ts/lib/Option.js";
 import { equalBytes } from "../../runtime/bytes.ts";
 import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
@@ -74,11 +74,10 @@ async function linkedRecordings(link: string): Promise<readonly string[]> {
 
 /** Whether a file that is read has the same bytes, or is the one from which `file` was compressed. */
 async function isCopy(file: string, read: readonly string[]): Promise<boolean> {
-  const siblings = read.filter((other) => dirname(other) === dirname(file));
-  if (siblings.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
+  if (read.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
   const sizeOf = async (path: string): Promise<number> => (await stat(path).catch(() => null))?.size ?? NaN;
   const size = await sizeOf(file);
-  for (const other of siblings) {
+  for (const other of read) {
     if (await sizeOf(other) === size && equalBytes(await readFile(other), await readFile(file))) return true;
   }
   return false;

@@ -174,6 +174,7 @@ Deno.test("a renamed, compressed or linked recording is named with its cause, wh
 Deno.test("an archive is named as the cause, but neither it nor a copy spoils the check of what is unpacked", async () => {
   const folder = await recordedService();
   fs.copyFileSync(`${folder}/1/${SEGMENT}`, `${folder}/1/${SEGMENT}.bak`);
+  fs.cpSync(`${folder}/1`, `${folder}/2/backup`, { recursive: true });
   for (
     const [name, bytes] of [["all.tar", TAR_HEADER], ["all.tgz", gzipSync(TAR_HEADER)], [
       "all.zip",
@@ -202,13 +203,16 @@ Deno.test("recordings below a directory of message logs are named, but are no pa
   assertMatch(out, /Not checked: .*a recording in another place/);
 });
 
-Deno.test("--logs names a compressed log that it cannot read, and refuses an archive", async () => {
+Deno.test("--logs names a compressed log that it cannot read, and reads the text in a tar archive", async () => {
   const log = saved("1.log", errorLine("The node stopped", {}));
   const folder = log.slice(0, -"/1.log".length);
   fs.writeFileSync(`${folder}/2.log.xz`, Uint8Array.of(0xfd, 0x37, 0x7a, 0x58, 0x5a, 0));
   assertMatch((await run("explain", "--logs", folder)).err, /2\.log\.xz was not read: it is compressed with xz/);
-  fs.writeFileSync(`${folder}/all.tgz`, gzipSync(TAR_HEADER));
-  assertMatch((await run("explain", "--logs", `${folder}/all.tgz`)).err, /all\.tgz: it is an archive/);
+  fs.writeFileSync(
+    `${folder}/all.tgz`,
+    gzipSync(Buffer.concat([Buffer.from(TAR_HEADER), Buffer.from("\n"), fs.readFileSync(log)])),
+  );
+  assertEquals((await run("explain", "--logs", `${folder}/all.tgz`)).code, (await run("explain", "--logs", log)).code);
 });
 
 Deno.test("renamed recordings of several nodes are read if they are passed by name", async () => {
