@@ -1,7 +1,14 @@
 // Deno prompts for a permission that is missing, which optional operations must avoid.
 
+function stateOf(permission: Deno.PermissionDescriptor): Deno.PermissionState {
+  if (!("Deno" in globalThis)) return "granted";
+  // Deno keeps about 400 bytes for each path that it is asked about, so a general permission answers for all paths.
+  const { partial, state } = Deno.permissions.querySync({ name: permission.name });
+  return state === "granted" && !partial ? state : Deno.permissions.querySync(permission).state;
+}
+
 function isGranted(permission: Deno.PermissionDescriptor): boolean {
-  return !("Deno" in globalThis) || Deno.permissions.querySync(permission).state === "granted";
+  return stateOf(permission) === "granted";
 }
 
 /** Whether reading `path` is allowed without a prompt. */
@@ -16,7 +23,7 @@ export function mayWrite(path: string): boolean {
 
 /** Whether reading `path` would prompt, instead of succeeding or failing at once. */
 export function promptsToRead(path: string): boolean {
-  return "Deno" in globalThis && Deno.permissions.querySync({ name: "read", path }).state === "prompt";
+  return stateOf({ name: "read", path }) === "prompt";
 }
 
 /** Whether the network permission covers the Unix socket at `path`. */
