@@ -1,4 +1,5 @@
 // A temporary copy of the source tree that can be patched.
+import { git } from "../../compat/releases.ts";
 import { type ProcessResult, runDeno, type RunOptions } from "../../support/process.ts";
 import type { Patch } from "./mutant.ts";
 
@@ -24,6 +25,9 @@ export class SourceCopy {
   static make(): SourceCopy {
     const copy = new SourceCopy(Deno.makeTempDirSync({ prefix: "raftfold-mutants-" }));
     for (const name of COPIED) copyAll(new URL(name, ROOT), copy.at(name));
+    // Some detectors read an earlier release from the repository.
+    const repository = git("rev-parse", "--absolute-git-dir");
+    if (repository !== null) Deno.writeTextFileSync(copy.at(".git"), `gitdir: ${repository}\n`);
     return copy;
   }
 

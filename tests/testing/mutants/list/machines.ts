@@ -96,6 +96,6 @@ export const MACHINES: readonly Mutant[] = [
     replace: "system);",
     area: "shell",
     detector: { by: "tests", file: "tests/runtime/history/read_history_landing_test.ts", filter: "applied index" },
-    expected: ["applied index"],
+    expected: ["a history gives the node's state"],
   },
 ];
