@@ -36,17 +36,25 @@ async function startCluster() {
   };
 }
 
-releaseTest("the Cluster of ioredis leaves a leader that is cut off, with its defaults", async () => {
-  await using cluster = await startCluster();
-  const client = new Redis.Cluster(cluster.urls).on("error", () => {});
-  try {
-    assertEquals(await client.set("key", "before"), "OK");
-    cluster.cutOffLeader();
-    await waitFor("a write", () => client.set("key", "after").then(() => true, () => false));
-  } finally {
-    client.disconnect();
-  }
-});
+const IOREDIS_OPTIONS = {
+  "its defaults": {},
+  // Without the check, the leader gets no CLUSTER INFO, like a leader that is elected later.
+  "slotsRefreshInterval": { enableReadyCheck: false, slotsRefreshInterval: 500 },
+};
+
+for (const [name, options] of Object.entries(IOREDIS_OPTIONS)) {
+  releaseTest(`the Cluster of ioredis leaves a leader that is cut off, with ${name}`, async () => {
+    await using cluster = await startCluster();
+    const client = new Redis.Cluster(cluster.urls, options).on("error", () => {});
+    try {
+      assertEquals(await client.set("key", "before"), "OK");
+      cluster.cutOffLeader();
+      await waitFor("a write", () => client.set("key", "after").then(() => true, () => false));
+    } finally {
+      client.disconnect();
+    }
+  });
+}
 
 releaseTest("the cluster client of node-redis leaves it when the program connects again after NoLeader", async () => {
   await using cluster = await startCluster();
