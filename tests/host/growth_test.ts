@@ -69,7 +69,12 @@ landingTest("startHost: the snapshots of a growing state write at most three tim
 
 Deno.test("startHost: a turn resumes one waiting batch, however many there are", () => {
   const settings = settingsOf({ id: 1, voters: [1], storage: memoryHostStorage(), send() {} });
-  const requests = new Requests(settings, { leader: () => O.none, sendFailure: () => undefined, requestTurn() {} });
+  const requests = new Requests(settings, {
+    leader: () => O.none,
+    sendFailure: () => undefined,
+    isProbablyRemoved: () => false,
+    requestTurn() {},
+  });
   let [applied, resumptions] = [0, 0];
   const submit = requests.submitter(function* (batch): Procedure<void> {
     batch.phase = "submitted";

@@ -86,7 +86,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/host/machine/releases.ts",
     find: "if (difference !== null) mismatch =",
     replace: "if (false) mismatch =",
-    ...caughtBy("a history with a changed reply", "machine/history_test.ts"),
+    ...caughtBy("checkMachine gives the right verdict on a history with a changed reply", "machine/history_test.ts"),
   },
   {
     name: "history-applies-skipped-entries",
