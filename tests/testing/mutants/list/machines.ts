@@ -63,6 +63,7 @@ export const MACHINES: readonly Mutant[] = [
     find: "cluster.wantsSamples(to)",
     replace: "marks.hasSamples",
     ...caughtInMarks("beside 0.14.0", "simulation"),
+    expected: ["an old node still compares its replies"],
   },
   {
     name: "check-machine-takes-uncommitted-entries",
