@@ -69,7 +69,7 @@ landingTest("every example of --help can be pasted into zsh and bash", async () 
 /** No program runs, because `PATH` is empty. A stand-in prints its arguments instead, and answers with 1. */
 const STAND_INS = `PATH=/nonexistent PS1= PS2= HISTFILE=
 exec 3>&1
-stand_in() { printf '<%s>' "$@" >&3; echo >&3; echo 1; }
+stand_in() { printf '%s\\n' "$(printf '<%s>' "$@")" >&3; echo 1; }
 command_not_found_handle() { stand_in "$@"; }
 command_not_found_handler() { stand_in "$@"; }
 cd() { stand_in cd "$@"; }
@@ -92,9 +92,13 @@ async function problemsInShells(command: string, cwd: string): Promise<string[]>
   const options = { cwd, detached: true, input: `${STAND_INS}${command}\n` };
   const script = await runProcess("bash", ["--norc", "-s"], options);
   const problems = script.stderr === "" ? [] : [script.stderr];
+  // Jobs in the background run in any order.
+  const callsIn = (output: string) => / &(\s|$)/.test(command) ? output.split("\n").sort().join("\n") : output;
   for (const [shell, noStartupFiles] of [["bash", "--norc"], ["zsh", "-f"]]) {
     const { stdout } = await runProcess(shell, [noStartupFiles, "-i", "-s"], options);
-    if (stdout !== script.stdout) problems.push(`${shell} runs ${stdout} instead of ${script.stdout}`);
+    if (callsIn(stdout) !== callsIn(script.stdout)) {
+      problems.push(`${shell} runs ${stdout} instead of ${script.stdout}`);
+    }
   }
   return problems;
 }
