@@ -47,6 +47,8 @@ export class UndeliveredData {
   readonly #leaders = new Map<NodeId, Leadership>();
   /** Without the steps of a peer, its silence does not show whether a message has arrived. */
   readonly #seen = new Set<NodeId>();
+  /** Nor does the silence of a peer that ignores entries, as on a full disk, because it records only some of them. */
+  readonly #ignoring = new Set<NodeId>();
 
   constructor(shell: Shell) {
     this.#shell = shell;
@@ -57,6 +59,11 @@ export class UndeliveredData {
     this.#seen.add(after.id);
     const arrived = message.type === "MessageIgnored" ? message.message : message;
     if (arrived.type === "Append" || arrived.type === "InstallSnapshot") this.#arrived(arrived);
+    if (arrived.type === "Append" && arrived.entries.length > 0) {
+      if (message.type === "MessageIgnored") this.#ignoring.add(after.id);
+      else this.#ignoring.delete(after.id);
+    }
+
     if (after.role !== "leader") return void this.#leaders.delete(after.id);
     const leadership = entryOf(this.#leaders, after.id, () => ({ node: after, ticks: 0, pending: new Map() }));
     leadership.node = after;
@@ -75,7 +82,8 @@ export class UndeliveredData {
     const { node, pending, ticks } = latest;
     const { electionTick, heartbeatTick } = node.options;
     const stalled = [...pending].filter(([peer, { answeredTicks, index, lastTick }]) =>
-      this.#seen.has(peer) && answeredTicks * heartbeatTick >= electionTick && ticks - lastTick < electionTick &&
+      this.#seen.has(peer) && !this.#ignoring.has(peer) && answeredTicks * heartbeatTick >= electionTick &&
+      ticks - lastTick < electionTick &&
       matchOf(node, peer) < index
     ).sort(([a], [b]) => a - b);
     if (stalled.length === 0) return null;
