@@ -25,7 +25,6 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
-
     const inFolder = info.isDirectory() ? await textLogsIn(path.replace(/\/+$/, "")) : [path];
     if (inFolder.length === 0) {
       throw new BadInput(`--logs: ${path}: no log files were found in this directory. Pass the files by name.`);

@@ -27,7 +27,9 @@ const ELSEWHERE = "it is a recording in another place than the others. Pass its 
 export async function unreadRecordings(folder: string, read: readonly string[]): Promise<readonly SkippedFile[]> {
   const targets = new Set(await Promise.all(read.map(resolve)));
   const known = new Set(read);
+  const isCopy = copyFinder(read);
   const skipped: SkippedFile[] = [];
+
   for await (const { isLink, path: file } of entriesBelow(folder.replace(/[\\/]+$/, ""))) {
     if (known.has(file)) continue;
     const found = isLink ? await linkedRecordings(file) : [file];
@@ -35,7 +37,7 @@ export async function unreadRecordings(folder: string, read: readonly string[]):
     const reason = unread.length === 0 ? null : isLink ? LINK_NOT_FOLLOWED : await whyUnread(file);
     if (reason === null) continue;
     // An archive beside what is read has usually been unpacked there, and a copy adds nothing.
-    const isRedundant = reason === ARCHIVE ? read.length > 0 : !isLink && await isCopy(file, read);
+    const isRedundant = reason === ARCHIVE ? read.length > 0 : !isLink && await isCopy(file);
     const logs = isLink ? unread : [file];
     skipped.push({ file, reason, mayHoldMessages: !isRedundant, logs });
   }
@@ -72,15 +74,19 @@ async function linkedRecordings(link: string): Promise<readonly string[]> {
   return isOne ? [link] : [];
 }
 
-/** Whether a file that is read has the same bytes, or is the one from which `file` was compressed. */
-async function isCopy(file: string, read: readonly string[]): Promise<boolean> {
-  if (read.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
+/** The returned function tells whether a file in `read` has the same bytes, or is the one from which `file` was compressed. */
+function copyFinder(read: readonly string[]): (file: string) => Promise<boolean> {
   const sizeOf = async (path: string): Promise<number> => (await stat(path).catch(() => null))?.size ?? NaN;
-  const size = await sizeOf(file);
-  for (const other of read) {
-    if (await sizeOf(other) === size && equalBytes(await readFile(other), await readFile(file))) return true;
-  }
-  return false;
+  let sizes: readonly number[] | undefined; // Most directories have no unread recording, and never need these.
+  return async (file) => {
+    if (read.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
+    sizes ??= await Promise.all(read.map(sizeOf));
+    const size = await sizeOf(file);
+    for (const [i, other] of read.entries()) {
+      if (sizes[i] === size && equalBytes(await readFile(other), await readFile(file))) return true;
+    }
+    return false;
+  };
 }
 
 /** The files and links, level by level. Hidden and unreadable directories are left out, as in the search. */
