@@ -52,6 +52,9 @@ export function checkMachine<
 >(
   machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
   // One signature, because a wrapper of the type `typeof checkMachine` could not call several.
+  // `Stored` allows a history without commands only where one is passed. A type that is derived from this parameter thus
+  // still has either `commands` or `log`, as in 0.14.0.
+
   options:
     & (
       | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
