@@ -352,16 +352,20 @@ function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: No
     if (runs.every(({ state }) => shellOf(state) === undefined)) continue;
     /** By their keys, the other messages that count as lost. */
     const lost = new Map<number, number>();
+    /** By their keys, the steps that have received a repetition. */
+    const arrivals = new Map<number, number>();
     for (let i = 0, message = fates.bases[t]; i < repeats.length; i++, message++) {
       const isReceived = fates.received[message] !== 0;
       if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), fates.sent[message]) !== "lost") continue;
-      if (repeats.at(i) === 0) {
-        if (!isReceived) lost.set(sends.at(i), message);
-        continue;
-      }
-      // Equal messages are matched by time, so the arrival of a repetition may really be that of its original.
-      const doubted = isReceived ? lost.get(sends.at(i)) : message;
-      if (doubted !== undefined) fates.superseded[doubted] = 1;
+      const key = sends.at(i);
+      if (repeats.at(i) === 1) {
+        if (isReceived) arrivals.set(key, fates.received[message]);
+        else fates.superseded[message] = 1;
+      } else if (!isReceived) lost.set(key, message);
+      // Equal messages are matched by time, so the arrival of a repetition may really be that of any equal message
+      // that was sent before this arrival.
+      const doubted = lost.get(key);
+      if (doubted !== undefined && fates.sent[doubted] < (arrivals.get(key) ?? 0)) fates.superseded[doubted] = 1;
     }
   }
 }
