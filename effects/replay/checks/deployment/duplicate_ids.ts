@@ -26,28 +26,52 @@ export interface DuplicateId {
   readonly lines: readonly [number, number];
 }
 
+/** The processes of one node so far. */
+interface Succession {
+  /** The one that ends last by its own time. */
+  readonly latest: DatedProcess;
+  /** The last one in the order of the joined run. */
+  readonly last: DatedProcess;
+  /** Whether a process after `latest` has started without the data of the one before it. */
+  readonly hasLostData: boolean;
+}
+
 /** `processes` are in the order of the joined run. */
 export function findDuplicateId(processes: readonly DatedProcess[]): DuplicateId | null {
-  /** Of each node's processes so far, the one that ends last. */
-  const latest = new Map<NodeId, DatedProcess>();
+  const successions = new Map<NodeId, Succession>();
   const overlaps = processes.flatMap((next) => {
-    const previous = latest.get(next.node);
-    if (previous === undefined || next.to > previous.to) latest.set(next.node, next);
-    if (previous === undefined) return [];
-    const [from, to] = [Math.max(previous.from, next.from), Math.min(previous.to, next.to)];
-    return to > from ? [{ previous, next, from, to }] : [];
+    const before = successions.get(next.node);
+    // A join may put other processes between two that overlap, so any start between them can show the loss.
+    const hasLostData = before !== undefined && (before.hasLostData || lacksDataOf(before.last, next));
+    const isLatest = before === undefined || next.to > before.latest.to;
+    successions.set(
+      next.node,
+      isLatest ? { latest: next, last: next, hasLostData: false } : { ...before, last: next, hasLostData },
+    );
+    if (before === undefined) return [];
+    const previous = before.latest;
+    // An empty process may stop at its first message, so it can overlap for a single instant.
+    return previous.from < next.to && next.from < previous.to ? [{ previous, next, hasLostData }] : [];
   });
   // Tests that each begin at the same simulated date repeat the times of all nodes.
-  if (new Set(overlaps.map(({ next }) => next.node)).size === latest.size) return null;
+  if (new Set(overlaps.map(({ next }) => next.node)).size === successions.size) return null;
   // After a restart with a clock that was set back, the node has its data, and talks to its peers.
-  const found = overlaps.find(({ next, previous }) =>
-    next.start.term < previous.end.term || next.start.log.lastIndex < previous.end.stable ||
-    next.hasHeardPeer !== previous.hasHeardPeer
+  const found = overlaps.find(({ hasLostData, next, previous }) =>
+    hasLostData || next.hasHeardPeer !== previous.hasHeardPeer
   );
   if (found === undefined) return null;
-  const { from, next, previous, to } = found;
+  const { next, previous } = found;
   const [earlier, later] = previous.from <= next.from ? [previous, next] : [next, previous];
-  return { node: next.node, from, to, lines: [later.line, earlier.endLine] };
+  return {
+    node: next.node,
+    from: later.from,
+    to: Math.min(previous.to, next.to),
+    lines: [later.line, earlier.endLine],
+  };
+}
+
+function lacksDataOf({ end }: DatedProcess, { start }: DatedProcess): boolean {
+  return start.term < end.term || start.log.lastIndex < end.stable;
 }
 
 /** What was observed, as a clause. */
