@@ -182,8 +182,11 @@ export async function plantCloseDuringWrite(seed: number): Promise<string> {
   await hosts.clock.waitFor((async () => {
     await hosts.start();
     await hosts.work(3);
+    // A leader that is still saving its commit index would hold the command back until after the close.
+    await hosts.sleep(500);
     hosts.leader!.propose("last");
     await hosts.sleep(10);
+    assertEquals([...hosts.hosts.values()].map(({ node }) => node.log.lastIndex - node.stable), [1, 1, 1]);
     await Promise.all(hosts.voters.map((id) => hosts.stop([id])));
   })());
   const { advice, verdict } = await claimsOf(0, hosts);

@@ -1,5 +1,5 @@
 /** No report says what its evidence does not show. Each run of a shell has one known cause. */
-import { assert } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { times } from "../../support/times.ts";
 import * as causes from "./causes.ts";
 import * as hosts from "./host_deployments.ts";
@@ -37,6 +37,16 @@ sweep("startHost: a size limit that has been lifted is named", hosts.plantPastSi
 sweep("startHost: an apply that throws is named", hosts.plantThrowingApply, 3, "named");
 sweep("startHost: an apply that blocks is named", hosts.plantBlockingApply, 3, "named");
 sweep("startHost: a lossless network loses no message", hosts.plantNoLoss, 3, "passed");
+
+Deno.test("startHost: a second process is named if a join puts it before a restart of the first", async () => {
+  for (const seed of [40, 80]) assertEquals(await hosts.plantDuplicateId(seed), "named");
+});
+Deno.test("startHost: a second process is named if it stops at its first message", async () => {
+  assertEquals(await hosts.plantDuplicateId(300), "named");
+});
+Deno.test("startHost: an append is not lost if an equal probe before it was withheld", async () => {
+  assertEquals(await hosts.plantNoLoss(74), "passed");
+});
 
 sweep("startNode: a transport that drops large messages is named", nodes.plantSizeLimit, 1, "named");
 sweep("startNode: two processes with one id are named", nodes.plantDuplicateId, 1, "named");
