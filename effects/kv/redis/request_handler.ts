@@ -50,13 +50,16 @@ export class RequestHandler {
   readonly #pipeline: Pipeline;
   #held: Option<DeferredRequest> = O.none;
   #isClosing = false;
+  #shouldHangUp = false;
 
   /** Calls `progress` when replies arrive outside of `advance`. */
   constructor(context: CommandContext, commands: CommandTable<CommandSpec>, progress: () => void) {
     this.#context = context;
     this.#commands = commands;
     this.#parser = new RequestParser(context.server.limits);
-    this.#pipeline = new Pipeline(context.server, this.writer, progress);
+    this.#pipeline = new Pipeline(context.server, this.writer, progress, () => {
+      this.#shouldHangUp ||= context.client.isClusterClient;
+    });
   }
 
   /** The buffer to read input into. */
@@ -83,7 +86,7 @@ export class RequestHandler {
    * only after a disconnect. Any other client has no other node, and would only lose the state of its connection.
    */
   get shouldHangUp(): boolean {
-    return this.#pipeline.hasReportedLostMajority && this.#context.client.isClusterClient;
+    return this.#shouldHangUp;
   }
 
   get memory(): RequestMemory {
@@ -307,11 +310,11 @@ export class Pipeline {
   /** While replies are large, reads run one at a time, so that no reply waits for an earlier one. */
   #maxQueries = MAX_QUERIES;
 
-  /** Calls `progress` after writing replies to `writer`. */
-  constructor(server: ServerContext, writer: ReplyWriter, progress: () => void) {
+  /** Calls `progress` after writing replies to `writer`. `onLostMajority` is passed to {@linkcode ReplyOrder}. */
+  constructor(server: ServerContext, writer: ReplyWriter, progress: () => void, onLostMajority?: () => void) {
     this.#server = server;
     this.#writer = writer;
-    this.#replies = new ReplyOrder(writer, server);
+    this.#replies = new ReplyOrder(writer, server, onLostMajority);
     this.#progress = progress;
   }
 
@@ -321,10 +324,6 @@ export class Pipeline {
 
   get unansweredBytes(): number {
     return this.#replies.unansweredBytes;
-  }
-
-  get hasReportedLostMajority(): boolean {
-    return this.#replies.hasReportedLostMajority;
   }
 
   /** Whether a `RunAlone` action is in flight. */
@@ -484,17 +483,22 @@ const MAX_WRITTEN_SLOTS = 1_024; // Written slots are dropped in batches of this
 
 /** Writes replies in request order, whatever order they complete in. */
 export class ReplyOrder {
-  /** Set when a node that has lost its majority replies `NoLeader`. */
-  hasReportedLostMajority = false;
   readonly #writer: ReplyWriter;
   readonly #server: Pick<ServerContext, "clock" | "counters" | "node">;
+  readonly #onLostMajority: (() => void) | undefined;
   #slots: Slot[] = [];
   #written = 0; // The number of leading slots that are already written.
   #unansweredBytes = 0;
 
-  constructor(writer: ReplyWriter, server: Pick<ServerContext, "clock" | "counters" | "node">) {
+  /** Calls `onLostMajority` when a node that has lost its majority replies `NoLeader`. */
+  constructor(
+    writer: ReplyWriter,
+    server: Pick<ServerContext, "clock" | "counters" | "node">,
+    onLostMajority?: () => void,
+  ) {
     this.#writer = writer;
     this.#server = server;
+    this.#onLostMajority = onLostMajority;
   }
 
   get unanswered(): number {
@@ -548,7 +552,7 @@ export class ReplyOrder {
   #write(reply: RespReply, putBack?: PutBack): void {
     if (reply.type !== "Error") return this.#writer.write(reply, putBack);
     this.#server.counters.errorReplies++;
-    this.hasReportedLostMajority ||= isNoLeader(reply) && hasLostMajority(this.#server.node.status());
+    if (isNoLeader(reply) && hasLostMajority(this.#server.node.status())) this.#onLostMajority?.();
     this.#writer.write(withDiagnostics(reply, this.#server));
   }
 }

@@ -90,6 +90,7 @@ releaseTest(
       await assertRejects(() => plain.set("key", "after"), Error, "REJECTED NoLeader");
       await assertRejects(() => writing.set("key", "after"), Error, "REJECTED NoLeader");
       await waitFor("the end of the connection", () => writing.status === "end");
+      await plain.cluster("INFO"); // as a monitor may, long after the outage
       assertEquals([await asking.ping(), await plain.ping()], ["PONG", "PONG"]);
     } finally {
       for (const client of [asking, writing, plain]) if (client.status !== "end") client.disconnect();
