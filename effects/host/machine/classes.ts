@@ -27,8 +27,12 @@ const RETURNS_FIELD = /^[^{]*\{\s*return this\.[\w$]+;?\s*\}$/;
 const CACHES_FIELD =
   /return\s*\(?this\.[\w$]+\s*(?:\?\?|\|\|)=|if\s*\((?:!|typeof )?this\.([\w$]+).*this\.\1\s*=[^=].*return this\.\1/s;
 
-/** A string literal is matched too, because it may contain `//`. */
-const STRING_OR_COMMENT = /(["'`])(?:\\.|(?!\1)[^\\])*\1|\/\/[^\n]*|\/\*.*?\*\//gs;
+const STRING = /(["'`])(?:\\.|(?!\1)[^\\])*\1/;
+const COMMENT = /\/\/[^\n]*|\/\*.*?\*\//;
+/** A slash begins a regular expression where a value is expected, and is a division elsewhere. */
+const REGULAR_EXPRESSION = /(?<=(?:[(,=:;!&|?[{>]|\breturn)\s*)\/(?:\\.|\[(?:\\.|[^\]\\])*\]|[^/\\\n[])+\//;
+/** These are matched together, because each may contain the start of another. */
+const LITERAL_OR_COMMENT = new RegExp(`${STRING.source}|${COMMENT.source}|${REGULAR_EXPRESSION.source}`, "gs");
 
 const BY_PROTOTYPE = new WeakMap<object, ClassTraits>();
 
@@ -49,12 +53,13 @@ function traitsOf(prototype: object): ClassTraits {
   }
   const isMethod = (key: string | symbol): boolean => typeof members[key]?.value === "function";
   const names = Object.keys(members).filter((name) => name !== "constructor");
+  const hasForm = (name: string, form: RegExp): boolean => form.test(codeOf(members[name].value));
+  // A decorator may forward parameters that it does not declare.
+  const takesNothing = (name: string): boolean => members[name].value.length === 0 && !hasForm(name, /\barguments\b/);
   const withoutParameters = names.filter((name) =>
-    !INTERNAL_PREFIX.test(name) &&
-    (members[name].get !== undefined || (isMethod(name) && members[name].value.length === 0))
+    !INTERNAL_PREFIX.test(name) && (members[name].get !== undefined || (isMethod(name) && takesNothing(name)))
   );
   const getters = withoutParameters.filter((name) => !isMethod(name));
-  const hasForm = (name: string, form: RegExp): boolean => form.test(codeOf(members[name].value));
   const accessors = withoutParameters.filter((name) =>
     !isMethod(name) || /^(get|is|has)[A-Z]/.test(name) || hasForm(name, CACHES_FIELD)
   );
@@ -76,9 +81,9 @@ function traitsOf(prototype: object): ClassTraits {
   };
 }
 
-/** The source of a method without its comments and the contents of its strings, which must not change a verdict. */
+/** The source of a method without its comments and the contents of its literals, which must not change a verdict. */
 function codeOf(method: unknown): string {
-  return Function.prototype.toString.call(method).replace(STRING_OR_COMMENT, "$1$1");
+  return Function.prototype.toString.call(method).replace(LITERAL_OR_COMMENT, "$1$1");
 }
 
 const FIELD_VALUE = Symbol("the value of the field");

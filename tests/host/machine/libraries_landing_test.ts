@@ -26,6 +26,10 @@ Deno.test("checkMachine does not call a method that may have effects", () => {
     deleteExport() {
       calls++;
     }
+    // As after a decorator, which forwards parameters that it does not declare.
+    getExport() {
+      calls += 1 + arguments.length;
+    }
   }
   const machine = inPlace(
     new Ledger(),

@@ -123,6 +123,7 @@ class Commented extends Entity {
 class Caching extends Shown {
   declare letters?: string[];
   declare size?: number;
+  declare csv?: string;
   sorted() {
     if (!this.letters) this.letters = [...this.id];
     return this.letters.slice();
@@ -130,6 +131,13 @@ class Caching extends Shown {
   length() {
     if (this.id === "") return 0;
     return this.size ??= this.id.length;
+  }
+  quoted() {
+    if (!this.csv) {
+      const escaped = this.id.replace(/"/g, '""').replace(/https?:\/\//, "");
+      this.csv = `"${escaped}"`;
+    }
+    return this.csv;
   }
 }
 
@@ -285,6 +293,10 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
   "a lazy cache whose method returns a copy": [() => byId(Caching, (_, key) => ({ letters: [...key] })), PASSES],
   "a lazy cache whose method first reads another field": [
     () => byId(Caching, (_, key) => ({ size: key.length })),
+    PASSES,
+  ],
+  "a lazy cache whose method has a regular expression": [
+    () => byId(Caching, (_, key) => ({ csv: `"${key}"` })),
     PASSES,
   ],
   "a stale cache": [() => byId(Account, () => ({ text: "stale" })), LOSES],
