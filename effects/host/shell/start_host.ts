@@ -57,7 +57,7 @@ export async function startHost<State = undefined, Command = never, Reply = neve
   // `onStateChange` helps to determine `State` only beside a machine, because a class may have its own method of that name.
   options:
     | HostOptions<State, Command, Reply>
-    | Omit<StartHostOptions<State, Command, Reply>, "onStateChange">
+    | (Omit<StartHostOptions<State, Command, Reply>, "onStateChange"> & { readonly onStateChange?: undefined })
     | (
       & Omit<StartHostOptions<State, Command, Reply>, "onStateChange">
       & Pick<StartHostOptions<State, Command, Reply> & { readonly machine: unknown }, "machine" | "onStateChange">

@@ -48,13 +48,12 @@ export function checkMachine<
   Command,
   Reply,
   Decoded = Command,
-  Stored extends NodeHistory | undefined = undefined,
+  Stored extends Pick<NodeHistory, "commands"> | undefined = undefined,
 >(
   machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
   // One signature, because a wrapper of the type `typeof checkMachine` could not call several.
-  // `Stored` allows a history without commands only where one is passed. A type that is derived from this parameter thus
-  // still has either `commands` or `log`, as in 0.14.0.
-
+  // `Stored` allows a history without commands only where one is passed. Its constraint does not meet the condition below,
+  // so the options of such a wrapper, and any type derived from this parameter, have `commands` or `log`, as in 0.14.0.
   options:
     & (
       | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
@@ -64,9 +63,10 @@ export function checkMachine<
         readonly log?: undefined;
         readonly withTime: unknown;
       }
-      | ([Stored] extends [NodeHistory]
-        ? { readonly commands?: undefined } & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
-        : never)
+      | (Stored extends Pick<NodeHistory, "snapshot"> ?
+          & { readonly commands?: undefined; readonly log?: undefined }
+          & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
+        : { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined })
     )
     & {
       /** What `readHistory` returns. Any `commands` follow it, and get its last log time. Default: none. */

@@ -51,3 +51,11 @@ export const startAnnotated = (): Promise<string | null> =>
   }).then(({ state }) => state);
 
 export const wrappedCheck: typeof checkMachine = (machine, options) => checkMachine(machine, options);
+
+export const countingCheck: typeof checkMachine = (machine, options) => {
+  console.log(options.log === undefined ? [...options.commands].length : "a log");
+  return checkMachine(machine, options);
+};
+
+export const listenerOf = (options: Parameters<typeof startHost<number, number, null>>[0]): unknown =>
+  "forward" in options ? options.onStateChange : undefined;
