@@ -29,6 +29,12 @@ const VOLUME_MIB = 200;
 /** The data before the outage. As much again is written during it, twice. */
 const DATA_KIB = 3 << 10;
 
+/**
+ * A node's first replica check ends within this time after its last entry, and the next follows a minute later. Each reads
+ * as much as three snapshots, which is no cost of the lagging node.
+ */
+const FIRST_REPLICA_CHECK_MS = 12_000;
+
 /** For each stage of a snapshot, whether it shows on the leader, and the shell's test for it. */
 const STAGES = [
   [true, "ls raft/making-*.part"],
@@ -117,7 +123,7 @@ class Scenario {
 
   async checkCost(): Promise<void> {
     if (this.#hopeless.size === 0) return;
-    await wait(2_000, systemClock);
+    await wait(FIRST_REPLICA_CHECK_MS, systemClock);
     const peers = this.#cluster.running().filter((id) => !this.#lagging.includes(id));
     const readKib = async (): Promise<number> => {
       const counts = peers.map((id) => this.#shell(id, `grep rchar /proc/${some(this.#cluster.process(id)).pid}/io`));
