@@ -251,10 +251,10 @@ export class Connection {
 
   #push(message: RespReply): void {
     if (this.#closed) return;
-    const { client: { password }, server: { passwords } } = this.#context;
+    const { client: { password }, server: { passwords, requests } } = this.#context;
     if (rightsOf(passwords, (current) => current === password) === "none") return this.drop("its token was replaced");
     const { writer } = this.#handler;
-    writer.push(message);
+    writer.push(message, requests.bufferBytes);
     if (this.#writing) this.#unread.hold(this, writer.unsent, true);
     this.#requestFlush();
   }

@@ -6,6 +6,7 @@ import type { PutBack } from "./action.ts";
 const INITIAL_SIZE = 1_024;
 const MAX_REUSED_BYTES = 262_144; // Larger buffers are not reused.
 const LARGE_VALUE_BYTES = 32_768; // Values of this size are sent without being copied.
+const MIN_SHARED_BYTES = 1_024; // Below this, a copy costs less than a segment and a write of its own.
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -37,6 +38,8 @@ export class ReplyWriter {
   #inSegments = 0;
   #taken = 0;
   #protocol: Protocol = 2;
+  /** The size from which the values of the current reply are not copied. */
+  #minUncopiedBytes = LARGE_VALUE_BYTES;
   /** The number of replies to suppress (`CLIENT REPLY`). */
   #suppressed = 0;
   /** The bytes that `take` has ever returned, and those of them that the socket has accepted. */
@@ -77,9 +80,14 @@ export class ReplyWriter {
     for (const { putBack, reply } of this.#pops.splice(0)) putBack(reply, wasDropped);
   }
 
-  /** Adds an out-of-band message, even if replies are suppressed. */
-  push(message: RespReply): void {
+  /**
+   * Adds an out-of-band message, even if replies are suppressed. All subscribers get it at once, so they share a value
+   * whose copy would make this writer hold more than `maxBuffered` bytes.
+   */
+  push(message: RespReply, maxBuffered: number = Infinity): void {
+    this.#minUncopiedBytes = Math.min(Math.max(MIN_SHARED_BYTES, maxBuffered - this.size), LARGE_VALUE_BYTES);
     this.#encode(message);
+    this.#minUncopiedBytes = LARGE_VALUE_BYTES;
   }
 
   #encode(reply: RespReply): void {
@@ -201,7 +209,7 @@ export class ReplyWriter {
 
   /** Writes a payload and its CRLF. */
   #rest(bytes: Bytes): void {
-    if (bytes.length < LARGE_VALUE_BYTES) {
+    if (bytes.length < this.#minUncopiedBytes) {
       this.#reserve(bytes.length + 2);
       this.#buffer.set(bytes, this.#to);
       this.#to += bytes.length;

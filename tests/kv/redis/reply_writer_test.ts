@@ -99,3 +99,16 @@ landingTest("ReplyWriter encodes random replies across any number of flushes", (
     { seed: 1 },
   );
 });
+
+Deno.test("ReplyWriter shares a published value only if its copy would exceed the connection's buffer", () => {
+  const value = new Uint8Array(3_000).fill(0x76);
+  const sharesOf = (maxBuffered: number, messages: number): number => {
+    const writer = new ReplyWriter();
+    for (let i = 0; i < messages; i++) writer.push(bulk(value), maxBuffered);
+    writer.write(bulk(value));
+    const segments = writer.take();
+    assertEquals(segments.map(characters).join(""), write(bulk(value)).repeat(messages + 1));
+    return segments.filter((segment) => segment === value).length;
+  };
+  assertEquals([sharesOf(1_000_000, 3), sharesOf(4_000, 1), sharesOf(4_000, 3), sharesOf(2_000, 3)], [0, 0, 2, 3]);
+});
