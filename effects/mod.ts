@@ -96,7 +96,7 @@ export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
 export * from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";
-export * from "./runtime/logging/mod.ts";
+export * from "./base/logging/mod.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./runtime/session/sessions.ts";
 
 // Clients.
@@ -114,11 +114,11 @@ export type { RequestLimits } from "./runtime/http/limits.ts";
 // Backups.
 export { type Backup, openBackup } from "./runtime/backup/backup_file.ts";
 export { restoreBackup, type RestoreOptions } from "./runtime/backup/restore.ts";
-export { denoDisk, systemDisk } from "./runtime/disk/system_disk.ts";
+export { denoDisk, systemDisk } from "./base/disk/system_disk.ts";
 
 // Tests.
-export { SimulatedClock } from "./runtime/clock/simulated_clock.ts";
-export { seededRandom } from "./runtime/random/random.ts";
+export { SimulatedClock } from "./base/clock/simulated_clock.ts";
+export { seededRandom } from "./base/random/random.ts";
 export { memoryStorage } from "./runtime/storage/memory_storage.ts";
 export {
   type DiskOperation,
@@ -126,20 +126,20 @@ export {
   type MemoryDisk,
   memoryDisk,
   type MemoryDiskOptions,
-} from "./runtime/disk/memory_disk.ts";
+} from "./base/disk/memory_disk.ts";
 
 // Replaceable components.
 export type { Journal, JournalParts } from "./runtime/diagnosis/journal.ts";
 export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/observation.ts";
-export { type Cancel, type Clock, systemClock } from "./runtime/clock/clock.ts";
-export { type Random, systemRandom } from "./runtime/random/random.ts";
-export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./runtime/disk/disk.ts";
+export { type Cancel, type Clock, systemClock } from "./base/clock/clock.ts";
+export { type Random, systemRandom } from "./base/random/random.ts";
+export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./base/disk/disk.ts";
 export * from "./runtime/storage/storage.ts";
 export type { NodeTracer, ProposalTrace } from "./runtime/telemetry/trace.ts";
 
 // Errors.
-export { type Place, Problem } from "./runtime/problem.ts";
-export { BadInput } from "./runtime/input/bad_input.ts";
+export { type Place, Problem } from "./base/problem.ts";
+export { BadInput } from "./base/input/bad_input.ts";
 
 // Conformance checks against recordings of etcd-io/raft.
 export { Judge, judgeFile, type JudgeFileOptions } from "./replay/etcd/judge_file.ts";
@@ -148,4 +148,4 @@ export type { Disagreement, Report, Summary, Tally } from "./replay/etcd/report.
 export type { Difference } from "./replay/etcd/difference.ts";
 export type { RuleName } from "./replay/etcd/exclusions.ts";
 export type { RunKind } from "./replay/etcd/recorded.ts";
-export type { ReadCount } from "./runtime/input/read_count.ts";
+export type { ReadCount } from "./base/input/read_count.ts";

@@ -35,7 +35,7 @@ function build(): void {
   run("tar", "-xzf", `${MODULES}.tgz`, "-C", "dist");
   bundleDependencies();
   // A user's CommonJS bundle has no URL. Without one, the library suggests the command `raftfold`, which npm installs.
-  edit(`${MODULES}/effects/runtime/platform/suggested_command.js`, (text) => text.replace("import.meta.url", "void 0"));
+  edit(`${MODULES}/effects/base/platform/suggested_command.js`, (text) => text.replace("import.meta.url", "void 0"));
   deno(...ROLLDOWN, "--config", "npm/rolldown.config.js");
   writeFileSync("dist/cjs/package.json", '{ "type": "commonjs" }\n');
   writeFileSync("dist/command/seed_worker.js", 'import "./cli.js";\n');

@@ -27,12 +27,12 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../runtime/input/bad_input.ts";
-import type { Problem } from "../runtime/problem.ts";
+import { BadInput } from "../base/input/bad_input.ts";
+import type { Problem } from "../base/problem.ts";
 import { type ExitCode, exitCode } from "./exit_code.ts";
 import { kebabCase, type Parameters, parseAll, type RawValuesOf, type ValuesOf, withEnvironment } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
-import { suggestedCommand } from "../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../base/platform/suggested_command.ts";
 
 /** Executes a command with its parsed parameters. */
 export type Handler<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;

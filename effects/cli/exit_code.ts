@@ -24,8 +24,8 @@ import type { CommanderError } from "commander";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../runtime/input/bad_input.ts";
-import { Problem, reasonOf } from "../runtime/problem.ts";
+import { BadInput } from "../base/input/bad_input.ts";
+import { Problem, reasonOf } from "../base/problem.ts";
 import type { Output } from "./terminal/output.ts";
 
 /** 0: success. 1: the command found a problem or failed. 2: invalid usage or input. */

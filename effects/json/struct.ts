@@ -2,7 +2,7 @@
 import * as t from "io-ts";
 import { E } from "../../core/fp_ts.ts";
 import { type JsonCodec, validatePart } from "./values.ts";
-import { listInWords } from "../runtime/words.ts";
+import { listInWords } from "../base/words.ts";
 
 /** A field's codec and default. Without a default, the field is required. */
 export interface Field<A> {

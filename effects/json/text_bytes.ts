@@ -2,8 +2,8 @@
 import * as t from "io-ts";
 import type { Bytes } from "../../core/entry.ts";
 import { E } from "../../core/fp_ts.ts";
-import { equalBytes } from "../runtime/bytes.ts";
-import { isInstance } from "../runtime/realm.ts";
+import { equalBytes } from "../base/bytes.ts";
+import { isInstance } from "../base/realm.ts";
 import { bytes as base64, type JsonCodec } from "./values.ts";
 import { isObject, previewJson, required, struct } from "./struct.ts";
 

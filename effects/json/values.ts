@@ -4,8 +4,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Bytes, isWhole } from "../../core/entry.ts";
 import { E, O } from "../../core/fp_ts.ts";
-import { fromBase64, toBase64 } from "../runtime/bytes.ts";
-import { isInstance } from "../runtime/realm.ts";
+import { fromBase64, toBase64 } from "../base/bytes.ts";
+import { isInstance } from "../base/realm.ts";
 
 /** A codec between a value and its JSON. */
 export type JsonCodec<A> = t.Type<A, unknown>;

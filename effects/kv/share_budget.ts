@@ -1,6 +1,6 @@
 // Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
 import * as E from "fp-ts/lib/Either.js";
-import type { Cancel, Clock } from "../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../base/clock/clock.ts";
 import { FEATURE_VERSIONS, supports } from "../runtime/node/state/cluster_record.ts";
 import type { RaftNode } from "../runtime/node/contract/raft_node.ts";
 import type { Call } from "./engine/call.ts";

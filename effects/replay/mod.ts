@@ -116,7 +116,7 @@ export {
   type TimelineSource,
 } from "./timeline/build_timeline.ts";
 export { describeConfChange, describeEntry, type DescribeOptions, type Describer } from "./explain/describe_entry.ts";
-export type { ReadCount } from "../runtime/input/read_count.ts";
+export type { ReadCount } from "../base/input/read_count.ts";
 export { describeKvData, kvRequestIn } from "./explain/kv_data.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";
 export {
@@ -138,7 +138,7 @@ export {
   positions,
   roleInWords,
 } from "./common/describe.ts";
-export { listInWords, nodesInWords } from "../runtime/words.ts";
+export { listInWords, nodesInWords } from "../base/words.ts";
 export { linesOfRuns, placedRecordsOf, recordsOf } from "./recording/write_run.ts";
 export {
   describeWrongStep,

@@ -12,15 +12,15 @@ import type { Options } from "../../core/options.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import { start, type StartError } from "../../core/start.ts";
 import type { Step } from "../../core/step.ts";
-import { type Clock, dateOf, systemClock } from "./clock/clock.ts";
-import { countingLogger } from "./logging/recurring.ts";
-import { errorLogger } from "./logging/writers.ts";
+import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
+import { countingLogger } from "../base/logging/recurring.ts";
+import { errorLogger } from "../base/logging/writers.ts";
 import { adapterHooksOf } from "./node/contract/adapter_hooks.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
-import { orThrow, reasonOf } from "./problem.ts";
-import { type Random, randomName } from "./random/random.ts";
+import { orThrow, reasonOf } from "../base/problem.ts";
+import { type Random, randomName } from "../base/random/random.ts";
 import {
   type Found,
   type Identity,

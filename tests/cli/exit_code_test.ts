@@ -2,8 +2,8 @@ import { assertEquals, assertRejects } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { type ExitCode, exitCode, Failure } from "../../effects/cli/exit_code.ts";
 import { CapturedOutput } from "./captured_output.ts";
-import { BadInput } from "../../effects/runtime/input/bad_input.ts";
-import type { Place, Problem } from "../../effects/runtime/problem.ts";
+import { BadInput } from "../../effects/base/input/bad_input.ts";
+import type { Place, Problem } from "../../effects/base/problem.ts";
 
 type End = readonly [code: ExitCode, out: readonly string[], err: readonly string[]];
 

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { type Installation, suggestedCommand } from "../../effects/runtime/platform/suggested_command.ts";
-import { VERSION } from "../../effects/runtime/version.ts";
+import { type Installation, suggestedCommand } from "../../effects/base/platform/suggested_command.ts";
+import { VERSION } from "../../effects/base/version.ts";
 
-const below = (root: string): string => `${root}/effects/runtime/platform/suggested_command.ts`;
+const below = (root: string): string => `${root}/effects/base/platform/suggested_command.ts`;
 const bundleIn = (root: string): string => `file://${root}/node_modules/@raftfold/raftfold/dist/command/cli.js`;
 const JSR: Installation = { moduleUrl: below(`https://jsr.io/@raftfold/raftfold/${VERSION}`) };
 

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { closeSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
-import { systemClock, wait } from "../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../effects/base/clock/clock.ts";
 import { silentLogger, SimulatedClock, startJob } from "../../mod.ts";
 import { landingTest } from "../support/tiers.ts";
 import { whileAdvancing } from "../support/time.ts";

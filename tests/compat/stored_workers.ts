@@ -1,7 +1,7 @@
 // Starts the workers of each job in `./expected.json`, which find their directories by their options alone. Prints the
 // voters that they become, and the fence of the first run. The network is in memory, because the data has fixed ports.
 import { memoryNetwork, seededRandom, SimulatedClock, startJob, type StartJobOptions } from "../../mod.ts";
-import { systemClock, wait } from "../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../effects/base/clock/clock.ts";
 
 type StoredOptions = StartJobOptions & { readonly address?: string; readonly cluster?: readonly string[] };
 

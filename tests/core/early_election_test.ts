@@ -12,7 +12,7 @@ import {
   type OwnStatus,
   type PeerStatus,
 } from "../../core/mod.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
 import { times } from "../support/times.ts";
 import { LANDING } from "../support/tiers.ts";

@@ -1,7 +1,7 @@
 // Checks that the deployment files agree with each other and with their guides. It needs no container engine.
 import { assertEquals, assertGreaterOrEqual, assertMatch, assertStringIncludes } from "@std/assert";
 import { parseAllDocuments } from "yaml";
-import { VERSION } from "../../effects/runtime/version.ts";
+import { VERSION } from "../../effects/base/version.ts";
 import { landingTest } from "../support/tiers.ts";
 import { readCommands } from "./guides/commands.ts";
 

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { codec, jobQueue } from "../../docs/examples/job_queue.ts";
 import { connect } from "../../effects/runtime/client/mod.ts";
-import { systemClock } from "../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../effects/base/clock/clock.ts";
 import { simulate } from "../../effects/testing/sim/simulate.ts";
 import { right } from "../support/either.ts";
 import { releaseTest } from "../support/tiers.ts";

@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { stub } from "@std/testing/mock";
 import { getEventListeners } from "node:events";
-import { systemClock } from "../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import { systemClock } from "../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
 import { alone, failureOf } from "./sole_host.ts";
 
 Deno.test("startHost: requests share their signal's listener, and those made together share their timers", async () => {

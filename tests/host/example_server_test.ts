@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { keyValueMachine as machine } from "../../docs/examples/host/machine.ts";
 import { handle } from "../../docs/examples/host/server.ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
 import { releaseTest } from "../support/tiers.ts";
 
 releaseTest("the example host accepts concurrent writes that together exceed the limit of its queue", async () => {

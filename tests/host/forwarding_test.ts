@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { type Message, step } from "../../core/mod.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { left, right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";

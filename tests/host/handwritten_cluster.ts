@@ -3,7 +3,7 @@ import { assert } from "@std/assert";
 import { setImmediate } from "node:timers";
 import { type ChangeType, NO_CHANGE, type Proposal, proposal, proposeConfChange, step } from "../../core/mod.ts";
 import { Host } from "./handwritten/logic.ts";
-import { type Random, seededRandom } from "../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../effects/base/random/random.ts";
 
 export function command(text: string): readonly Proposal[] {
   return [proposal(new TextEncoder().encode(text))];

@@ -2,8 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import type { HostMachine, HostStorage, HostWrite, RunningHost, StartHostOptions } from "../../effects/host/mod.ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
-import { type Random, seededRandom } from "../../effects/runtime/random/random.ts";
+import { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
+import { type Random, seededRandom } from "../../effects/base/random/random.ts";
 import { right } from "../support/either.ts";
 
 export type TextHost = RunningHost<string, string, number>;

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { MAX_TRANSFER_LENGTH, type Part, type PartMessage } from "../../core/host/parts/protocol.ts";
 import { isValidPart, type PartReceiver, stepPartReceiver } from "../../core/host/parts/receiver.ts";
 import { newPartSender, type PartSenderInput, stepPartSender } from "../../core/host/parts/sender.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { COUNTER, HostCluster } from "./host_cluster.ts";

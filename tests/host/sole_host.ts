@@ -1,8 +1,8 @@
 // Single hosts of `startHost`, and what their tests share.
 import type * as E from "fp-ts/lib/Either.js";
 import { type HostFailure, memoryHostStorage, startHost } from "../../effects/host/mod.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { left } from "../support/either.ts";
 import { TEXT_MACHINE, type TextOptions } from "./host_cluster.ts";
 

@@ -11,7 +11,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, step } from "../../core/mod.ts";
 import { type HostLeader, memoryHostStorage } from "../../effects/host/mod.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { left, right, some } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
 import { DISK_ERROR, HostCluster, TEXT_MACHINE } from "./host_cluster.ts";

@@ -6,7 +6,7 @@ import { foldPersists, memoryHostStorage } from "../../effects/host/mod.ts";
 import { WriteQueue } from "../../effects/host/shell/write_queue.ts";
 import { drawActions, FIRST_VOTERS, operationsOf } from "../../effects/host/storage/sequences.ts";
 import { recover } from "../../effects/host/storage/storage.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 

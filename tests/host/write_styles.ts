@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import * as raft from "../../core/mod.ts";
 import { foldPersists } from "../../effects/host/mod.ts";
 import { recordLog } from "../../effects/replay/message_log/mod.ts";
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 import type { GiveInput, StartHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
 

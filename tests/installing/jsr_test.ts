@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertStringIncludes }
 import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { VERSION } from "../../effects/runtime/version.ts";
+import { VERSION } from "../../effects/base/version.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { readExamples, ROOT } from "../examples/manual.ts";
 import { LANDING, RELEASE, runsLongTests } from "../support/tiers.ts";

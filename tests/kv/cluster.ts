@@ -2,11 +2,11 @@
 import type { KvCommand, KvReply } from "../../effects/kv/machine/command.ts";
 import type { KvAnswer, KvQuery } from "../../effects/kv/machine/query.ts";
 import { kvStateMachine, memoryStore } from "../../effects/kv/mod.ts";
-import { systemClock } from "../../effects/runtime/clock/clock.ts";
-import { silentLogger } from "../../effects/runtime/logging/logger.ts";
+import { systemClock } from "../../effects/base/clock/clock.ts";
+import { silentLogger } from "../../effects/base/logging/logger.ts";
 import type { RaftNode } from "../../effects/runtime/node/contract/raft_node.ts";
 import { startNode } from "../../effects/runtime/start_node.ts";
-import { systemRandom } from "../../effects/runtime/random/random.ts";
+import { systemRandom } from "../../effects/base/random/random.ts";
 import { memoryStorage } from "../../effects/runtime/storage/memory_storage.ts";
 import { memoryNetwork } from "../../effects/runtime/transport/memory/memory_network.ts";
 

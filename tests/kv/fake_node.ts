@@ -7,8 +7,8 @@ import { type ConfigurationIds, NO_MEMBERS, ofVoters } from "../../core/configur
 import type { Bytes, NodeId } from "../../core/entry.ts";
 import type { Snapshot } from "../../core/snapshot.ts";
 import type { RespNode } from "../../effects/kv/redis/mod.ts";
-import type { Clock } from "../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import type { Clock } from "../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
 import { Journal } from "../../effects/runtime/diagnosis/journal.ts";
 import type { KvNode } from "../../effects/kv/http/mod.ts";
 import type { KvCommand, KvReply } from "../../effects/kv/machine/command.ts";

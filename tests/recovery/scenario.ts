@@ -1,7 +1,7 @@
 // A seeded scenario for the check of recovery: a cluster, a load that it easily carries, and one trouble.
 //
 // Times are multiples of the tick, so that a scenario with a short tick is the same one on faster hardware.
-import { seededRandom } from "../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../effects/base/random/random.ts";
 
 export const ELECTION_TICKS = 10;
 /** What a follower of `startHost` forwards in one round trip, by default. */

@@ -11,7 +11,7 @@ import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
 import { RunCache, toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
 import { MAX_EXCLUDED_SHARE } from "../../effects/replay/etcd/exclusions.ts";
 import { Judge } from "../../effects/replay/etcd/judge_file.ts";
-import { readLines } from "../../effects/runtime/input/reader.ts";
+import { readLines } from "../../effects/base/input/reader.ts";
 import type { Line } from "../../effects/replay/etcd/recorded.ts";
 import { RecordedEntry } from "../../effects/replay/etcd/recorded_message.ts";
 import {

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLess, assertNotMatch } from "@std/assert";
 import manifest from "../../deno.json" with { type: "json" };
 import { Problem, StartFailure, StoreError } from "../../effects/mod.ts";
-import { errorFields, summarizeError } from "../../effects/runtime/logging/error_fields.ts";
+import { errorFields, summarizeError } from "../../effects/base/logging/error_fields.ts";
 import { StoreError as CopiedError } from "../../effects/runtime/replicate/store_request.ts?copy";
 import { landingTest } from "../support/tiers.ts";
 

@@ -4,6 +4,7 @@ import { importsOf, listFiles } from "./cycles.ts";
 /** A layer may import only itself and the layers before it. See docs/maintainers/structure.md. */
 const LAYERS = [
   "core/",
+  "effects/base/",
   "effects/runtime/",
   "effects/kv/",
   "effects/json/",
@@ -13,14 +14,13 @@ const LAYERS = [
   "effects/cli/",
 ];
 
-/** The same rule inside `effects/runtime/`. A file belongs to the longest entry that its path starts with. */
-const RUNTIME_LAYERS = [
+/** The same rule inside `effects/base/`. A file belongs to the longest entry that its path starts with. */
+const BASE_LAYERS = [
   "abortable.ts",
   "async_context.ts",
   "bytes.ts",
   "futile_work.ts",
   "group_by.ts",
-  "own_fields.ts",
   "parts_of.ts",
   "realm.ts",
   "reason.ts",
@@ -31,11 +31,16 @@ const RUNTIME_LAYERS = [
   "random/",
   "logging/",
   "options/",
-  "telemetry/",
   "platform/",
   "input/",
-  "wire/",
   "disk/",
+];
+
+/** The same rule inside `effects/runtime/`. */
+const RUNTIME_LAYERS = [
+  "own_fields.ts",
+  "telemetry/",
+  "wire/",
   "session/",
   "storage/",
   "transport/",
@@ -101,6 +106,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
       for (const url of importsOf(await Deno.readTextFile(new URL(file)), file)) {
         const imported = url.slice(root.href.length);
         const why = whyForbidden(path, imported, "", LAYERS) ??
+          whyForbidden(path, imported, "effects/base/", BASE_LAYERS) ??
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
         if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { OMITTED_MESSAGES } from "../../effects/runtime/logging/recurring.ts";
+import { OMITTED_MESSAGES } from "../../effects/base/logging/recurring.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 
 const OMITTED: Readonly<Record<string, string>> = {

@@ -24,7 +24,7 @@ const plugin: Deno.lint.Plugin = {
             if (operator !== "instanceof" || right.type !== "Identifier" || !BUILT_IN.test(right.name)) return;
             if (right.name === "Map" && path.startsWith(PARSERS)) return;
             const message = `\`instanceof ${right.name}\` is false for a value from another realm.`;
-            context.report({ node, message, hint: "Use `isInstance` from effects/runtime/realm.ts." });
+            context.report({ node, message, hint: "Use `isInstance` from effects/base/realm.ts." });
           },
         };
       },

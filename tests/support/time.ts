@@ -1,6 +1,6 @@
 // Simulated time for tests that also use real files, sockets or workers.
-import { systemClock } from "../../effects/runtime/clock/clock.ts";
-import type { SimulatedClock } from "../../effects/runtime/clock/simulated_clock.ts";
+import { systemClock } from "../../effects/base/clock/clock.ts";
+import type { SimulatedClock } from "../../effects/base/clock/simulated_clock.ts";
 
 /** Advances `clock` in small steps until `work` ends. When a busy machine stalls the test, the clock stalls too. */
 export async function whileAdvancing<A>(clock: SimulatedClock, work: () => Promise<A>): Promise<A> {

@@ -11,13 +11,13 @@ import { MAGIC } from "../../kv/store/snapshot_format.ts";
 import { type Backup, openBackup } from "../../runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../runtime/backup/restore.ts";
 import { markRestored } from "../../runtime/backup/restored_directory.ts";
-import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
-import type { Disk, DiskFile } from "../../runtime/disk/disk.ts";
-import { systemDisk } from "../../runtime/disk/system_disk.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import type { Disk, DiskFile } from "../../base/disk/disk.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { readRecords } from "../../runtime/node/state/system_state.ts";
-import { attempt, attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
-import { systemRandom } from "../../runtime/random/random.ts";
+import { attempt, attemptNow, type Problem, reasonOf } from "../../base/problem.ts";
+import { systemRandom } from "../../base/random/random.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
@@ -31,7 +31,7 @@ import {
   tokenFromEnvironment,
 } from "./client_token.ts";
 import { type BackupOptions, formatMembers, type RestoreOptions } from "./options.ts";
-import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 
 /** The download fails after this long without data. */
 const IDLE_TIMEOUT_MS = 60_000;

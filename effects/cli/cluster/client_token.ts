@@ -5,13 +5,13 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { fetchTrusting } from "../../runtime/http/server_certificate.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { bearer } from "../../runtime/http/bearer.ts";
 import { tokenFile } from "../../runtime/http/token.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { readPem } from "../../runtime/input/text_file.ts";
-import { silentLogger } from "../../runtime/logging/logger.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { readPem } from "../../base/input/text_file.ts";
+import { silentLogger } from "../../base/logging/logger.ts";
+import { type Problem, reasonOf } from "../../base/problem.ts";
 
 /** The environment variable that is used when no token file is given. */
 export const TOKEN_VARIABLE = "RAFTFOLD_TOKEN";

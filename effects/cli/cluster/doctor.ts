@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import {
   adviseCollected,
   type CollectedReports,
@@ -19,10 +19,10 @@ import {
 import { type NodeReport, removedIn, tieBreakersIn } from "../../runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { readAtMost } from "../../runtime/input/read_at_most.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { escapeControls } from "../../runtime/logging/writers.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { readAtMost } from "../../base/input/read_at_most.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
+import { escapeControls } from "../../base/logging/writers.ts";
+import { type Problem, reasonOf } from "../../base/problem.ts";
 import { ClusterStatus } from "../../runtime/status/cluster_status.ts";
 import { adviseOnJob, describeJob, jobAlarm } from "../../runtime/status/describe_job.ts";
 import { statusText } from "../../runtime/status/format.ts";

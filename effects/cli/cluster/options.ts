@@ -3,10 +3,10 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { STORES } from "../../kv/serve/settings.ts";
-import { LOG_LEVELS } from "../../runtime/logging/logger.ts";
+import { LOG_LEVELS } from "../../base/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseReachable } from "../../runtime/transport/address.ts";
-import { mayReadVariable } from "../../runtime/platform/permissions.ts";
+import { mayReadVariable } from "../../base/platform/permissions.ts";
 import {
   address,
   integer,

@@ -18,17 +18,17 @@ import {
 } from "../../kv/operations/recover.ts";
 import { sqliteStore } from "../../kv/store/sqlite_store.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import type { Durability } from "../../runtime/node/contract/state_machine.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { isStateOutdated } from "../../runtime/storage/outdated_state.ts";
 import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { formatMembers, type RecoverOptions } from "./options.ts";
-import { nodesInWords } from "../../runtime/words.ts";
-import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
+import { nodesInWords } from "../../base/words.ts";
+import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 
 /** Dependencies that tests can replace. */
 export interface RecoverParts {

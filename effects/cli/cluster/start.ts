@@ -8,11 +8,11 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { stripVTControlCharacters } from "node:util";
 import type { ViewerServer } from "../../replay/viewer/server.ts";
-import { type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
-import { systemDisk } from "../../runtime/disk/system_disk.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { createDataDir } from "../../runtime/input/data_dir.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { createDataDir } from "../../base/input/data_dir.ts";
+import { type Problem, reasonOf } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { TextLineStream } from "../../testing/processes/lines.ts";
 import { selfCommand } from "../../testing/processes/self_command.ts";
@@ -22,7 +22,7 @@ import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { SUPERVISOR_PID_VARIABLE } from "../terminal/watch_supervisor.ts";
 import { PORT_OFFSETS, serveOptions, type StartOptions } from "./options.ts";
-import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {

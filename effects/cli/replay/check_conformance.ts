@@ -4,8 +4,8 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Difference } from "../../replay/etcd/difference.ts";
 import { RULES } from "../../replay/etcd/exclusions.ts";
-import type { ReadCount } from "../../runtime/input/read_count.ts";
-import { checkFile } from "../../runtime/input/reader.ts";
+import type { ReadCount } from "../../base/input/read_count.ts";
+import { checkFile } from "../../base/input/reader.ts";
 import { judgeFile } from "../../replay/etcd/judge_file.ts";
 import {
   addReport,
@@ -18,7 +18,7 @@ import {
   type Tally,
 } from "../../replay/etcd/report.ts";
 import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import type { ConformOptions } from "./options.ts";

@@ -7,8 +7,8 @@ import { type LogSource, replayLogs } from "../../replay/message_log/read_log.ts
 import type { ReadLogOptions } from "../../replay/message_log/stages.ts";
 import type { HooksFor, ReplayedLog } from "../../replay/message_log/replay_files.ts";
 import { sizeOf } from "../../replay/open/open_recordings.ts";
-import { readLines } from "../../runtime/input/reader.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { readLines } from "../../base/input/reader.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { heapGuard, maxLineChars } from "./heap_limit.ts";
 

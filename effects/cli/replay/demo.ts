@@ -7,7 +7,7 @@ import { explainLeadership } from "../../replay/explain/leadership.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
 import { openTimeline } from "../../replay/timeline/open_timeline.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { DemoOptions } from "./options.ts";

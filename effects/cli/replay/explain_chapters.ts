@@ -14,11 +14,11 @@ import { many } from "../../replay/common/describe.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
 import { findNodeStep } from "../../replay/timeline/index/runs.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
+import type { Problem } from "../../base/problem.ts";
 import { formatTimeRange, resolveTimeRange, type TimeOptions } from "./time_options.ts";
 import type { ExplainOptions } from "./options.ts";
-import { listInWords, nodesInWords } from "../../runtime/words.ts";
+import { listInWords, nodesInWords } from "../../base/words.ts";
 import { NotFound } from "./input.ts";
 
 /** A titled section of an explanation. */

@@ -7,8 +7,8 @@ import type { KeyOptions } from "../../replay/explain/key_writes.ts";
 import { describeKvData } from "../../replay/explain/kv_data.ts";
 import { nodeCommandWords } from "../../replay/explain/node_commands.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { type Problem, reasonOf } from "../../base/problem.ts";
 import { loadModule } from "./load_module.ts";
 
 /** The default export of that module. Its errors name the module. */

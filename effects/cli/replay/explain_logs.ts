@@ -12,8 +12,8 @@ import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_options.ts";
 
 const ALL_TIME: TimeRange = { from: -Infinity, to: Infinity };

@@ -16,9 +16,9 @@ import { decodeAnyMessage } from "../../replay/message_log/formats/native/any_me
 import type { Reducer, Run } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
 import { many } from "../../replay/common/describe.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import { attempt, orThrow, type Problem, reasonOf } from "../../runtime/problem.ts";
-import { capital, nodesInWords } from "../../runtime/words.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
+import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts";
+import { capital, nodesInWords } from "../../base/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, printData, withProgress } from "../terminal/output.ts";
 import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";

@@ -6,7 +6,7 @@
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { MAX_SAVED_LINE_CHARS } from "../../replay/message_log/lines/saved_log.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 
 const MIB = 2 ** 20;
 

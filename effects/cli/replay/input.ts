@@ -16,9 +16,9 @@ import { Disagreement, type PlacedRecord } from "../../replay/recording/record.t
 import { type Reducer, type Run, RunCollector } from "../../replay/recording/run.ts";
 import { buildTimeline, buildTimelines, hasInferredStates } from "../../replay/timeline/build_timeline.ts";
 import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { ReadCount } from "../../runtime/input/read_count.ts";
-import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import type { ReadCount } from "../../base/input/read_count.ts";
+import { attempt, describePlace, type Problem } from "../../base/problem.ts";
 import { Failure } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import { MAY_LACK_STEPS, NOT_SHUT_DOWN } from "./describe_recordings.ts";

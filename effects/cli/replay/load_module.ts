@@ -4,8 +4,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Reducer } from "../../replay/recording/run.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { type Problem, reasonOf } from "../../base/problem.ts";
 
 export type ModuleExports = Readonly<Record<string, unknown>>;
 

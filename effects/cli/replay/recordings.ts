@@ -1,7 +1,7 @@
 // Finds the conformance recordings that are used when no file is named.
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 
 /** The recordings in the repository. Published packages have none. */
 export async function shippedRecordings(): Promise<readonly string[]> {

@@ -1,7 +1,7 @@
 // `replay` for etcd conformance recordings: checks them like `conform`, and adds statistics.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { checkConformance, type ConformanceResult } from "./check_conformance.ts";

@@ -8,7 +8,7 @@ import { type OpenRecording, openRecordings } from "../../replay/open/open_recor
 import type { CutEnd } from "../../replay/recording/replayed.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import {

@@ -30,8 +30,8 @@ import { describeLine, type PropertyForm, testOf } from "../../replay/edit/test_
 import { writeLog } from "../../replay/edit/write_log.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { many } from "../../replay/common/describe.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type CommandInput, NotFound, openInput, runOption, selectRun } from "./input.ts";

@@ -12,8 +12,8 @@ import {
 } from "../../replay/explain/format_time.ts";
 import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/explain/parse_time.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
+import type { Problem } from "../../base/problem.ts";
 import { NotFound } from "./input.ts";
 import type { ExplainOptions } from "./options.ts";
 

@@ -2,9 +2,9 @@
 import { many } from "../../replay/common/describe.ts";
 import type { LogReport } from "../../replay/message_log/report/report.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";
-import { groupBy } from "../../runtime/group_by.ts";
-import { escapeControls } from "../../runtime/logging/writers.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { escapeControls } from "../../base/logging/writers.ts";
+import { listInWords } from "../../base/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 
 /** What a run of `replay` has found in all its files. */

@@ -10,8 +10,8 @@ import { foreignLogOf, type FoundRecording, reportsOf } from "../../replay/open/
 import { SegmentDecoder } from "../../replay/recording/segment_decoder.ts";
 import { newestSegments } from "../../replay/viewer/recordings.ts";
 import { serveViewer, type ViewerServer } from "../../replay/viewer/server.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output, Progress } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";

@@ -1,5 +1,5 @@
 // Renders progress bars. Tests substitute their own renderer and clock.
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 
 /** The labels beside a progress bar. */
 export interface BarValues {

@@ -1,6 +1,6 @@
 // A command's output streams, which tests can capture, and a progress bar for long-running work.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { escapeControls } from "../../runtime/logging/writers.ts";
+import { escapeControls } from "../../base/logging/writers.ts";
 import { type Bar, type BarValues, type Drawing, terminalRenderer } from "./drawing.ts";
 
 /** The bar appears only after this delay, so that quick commands do not flicker. */

@@ -2,8 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { type Load, load, type LoadOptions, type Target } from "../../testing/bench/cluster_load.ts";
 import { raftKvTarget, withEtcd } from "../../testing/bench/server_targets.ts";
 import { measureCatchUp } from "../../testing/bench/follower_load.ts";

@@ -3,9 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { systemDisk } from "../../runtime/disk/system_disk.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import type { Problem } from "../../base/problem.ts";
 import { explore as exploreStates, failureOf, recordTrace } from "../../testing/explore/explore.ts";
 import { type Bounds, BUDGETS } from "../../testing/explore/bounds.ts";
 import type { Exploration } from "../../testing/explore/exploration.ts";
@@ -15,7 +15,7 @@ import { kebabCase } from "../parameter.ts";
 import { type Output, withProgress } from "../terminal/output.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 import { formatCount, table } from "./report.ts";
-import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 
 /** Runs the exploration and prints a table or one JSON object. */
 export function explore(options: ExploreOptions, output: Output): TaskEither<Problem, ExitCode> {

@@ -1,7 +1,7 @@
 // `fuzz`: runs a Raft implementation in any language under seeded faults.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { many } from "../../replay/common/describe.ts";
-import { attempt, type Problem, reasonOf } from "../../runtime/problem.ts";
+import { attempt, type Problem, reasonOf } from "../../base/problem.ts";
 import { FuzzFailure, PROGRAM_OUTPUTS, UNREPEATABLE } from "../../testing/fuzz/failure.ts";
 import { fuzzSubject, planOf } from "../../testing/fuzz/fuzz_raft.ts";
 import { Program } from "../../testing/fuzz/program.ts";

@@ -1,7 +1,7 @@
 // Formats the reports of the testing commands: tables, and the command that reproduces a run.
 import { FAULT_NAMES, type FaultName } from "../../testing/trials/faults.ts";
 import { kebabCase } from "../parameter.ts";
-import { suggestedCommand } from "../../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 
 /** Formats each row as a padded name followed by its text. */
 export function table(rows: readonly (readonly [name: string, text: string])[], width: number): readonly string[] {

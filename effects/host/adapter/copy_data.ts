@@ -1,6 +1,6 @@
 // Copies a reply or an answer, because a later command may update the state in place. `structuredClone` would throw for a
 // function, and would silently strip an instance of its class.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 /** Copies plain objects, arrays, maps, sets, dates and bytes. Instances of other classes are shared. Never throws. */
 export function copyData<A>(root: A): A {

@@ -5,7 +5,7 @@
 //
 // A sample hands a budget of values down the tree. A collection with more items than its budget allows picks some of them,
 // and the log index seeds that choice. So all nodes pick the same items, and successive samples pick different ones.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 /** A sample visits about this many values. A state with no more than these is hashed completely. */
 const SAMPLE_VALUES = 100_000;

@@ -1,6 +1,6 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import type { Bytes } from "../../../core/entry.ts";
-import { concatBytes } from "../../runtime/bytes.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import { ADAPTER_HOOKS, type AdapterHooks } from "../../runtime/node/contract/adapter_hooks.ts";
 import { MachineMisuse } from "../../runtime/node/contract/machine_misuse.ts";
 import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";

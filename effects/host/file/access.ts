@@ -2,8 +2,8 @@
 import fs from "node:fs";
 import process from "node:process";
 import { O } from "../../../core/fp_ts.ts";
-import { describeFileError } from "../../runtime/input/file_error.ts";
-import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
+import { describeFileError } from "../../base/input/file_error.ts";
+import { withSpareFiles } from "../../base/platform/spare_files.ts";
 
 const PERMISSIONS = 0o777;
 const GROUP_PERMISSIONS = 0o070;

@@ -1,7 +1,7 @@
 // Reads the file at a start, and decides what to keep. A whole write is never dropped, because it may be a vote that the
 // node has sent. Only what an interrupted append can leave is dropped, and any other damage is refused.
 import { Buffer } from "node:buffer";
-import type { DiskFile } from "../../runtime/disk/disk.ts";
+import type { DiskFile } from "../../base/disk/disk.ts";
 import { decodeLine, MAX_LINE_BYTES, NEWLINE, trimLine } from "./lines.ts";
 import { containsWrite, isTornAppend, leadingWrite } from "./torn_line.ts";
 import type { WriteTrace } from "./write_trace.ts";

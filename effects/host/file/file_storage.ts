@@ -2,8 +2,8 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
-import { DiskError, type DiskFile } from "../../runtime/disk/disk.ts";
-import type { OpenLock } from "../../runtime/platform/lock_file.ts";
+import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
+import type { OpenLock } from "../../base/platform/lock_file.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
 import { refuse } from "../validate.ts";

@@ -5,14 +5,14 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
 import { O } from "../../../core/fp_ts.ts";
-import { type Disk, DiskError } from "../../runtime/disk/disk.ts";
-import { pinDirectory } from "../../runtime/disk/pinned_directory.ts";
-import { diskError, systemDisk, systemLock } from "../../runtime/disk/system_disk.ts";
-import { codeOf, describeFileError, isForbidden } from "../../runtime/input/file_error.ts";
-import { renameFile } from "../../runtime/platform/fsync.ts";
-import type { OpenLock } from "../../runtime/platform/lock_file.ts";
-import { mayRead } from "../../runtime/platform/permissions.ts";
-import { withSpareFiles } from "../../runtime/platform/spare_files.ts";
+import { type Disk, DiskError } from "../../base/disk/disk.ts";
+import { pinDirectory } from "../../base/disk/pinned_directory.ts";
+import { diskError, systemDisk, systemLock } from "../../base/disk/system_disk.ts";
+import { codeOf, describeFileError, isForbidden } from "../../base/input/file_error.ts";
+import { renameFile } from "../../base/platform/fsync.ts";
+import type { OpenLock } from "../../base/platform/lock_file.ts";
+import { mayRead } from "../../base/platform/permissions.ts";
+import { withSpareFiles } from "../../base/platform/spare_files.ts";
 import { copyAccess } from "./access.ts";
 
 /** As in Linux, which then reports a loop. */

@@ -2,7 +2,7 @@
 // editor or a deploy does, and the system then still accepts writes to the old one.
 import { Buffer } from "node:buffer";
 import type { Bytes } from "../../../core/entry.ts";
-import type { DiskFile } from "../../runtime/disk/disk.ts";
+import type { DiskFile } from "../../base/disk/disk.ts";
 import type { Location, Place } from "./location.ts";
 
 /** Two files of the same size count as equal if they end with the same bytes. */

@@ -1,6 +1,6 @@
 // Copies a state or a reply into a form that can be compared later, because a machine may update its state in place.
 // Nothing here recurses, so long chains and cycles are safe.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { classOf } from "./classes.ts";
 
 /** A primitive value, or a {@linkcode Composite}. */

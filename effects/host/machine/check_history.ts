@@ -2,7 +2,7 @@
 // runs with the real one. Runs with a replaced one only decide whether a result depends on the clock.
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "../../../core/fp_ts.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { listInWords } from "../../base/words.ts";
 import { type Given, type Subject, subjectOf } from "./copy.ts";
 import { describeEnd, describeUnreliable, errorOf } from "./describe_fault.ts";
 import { type DateReplacement, NEW_DATE, withWrappedGlobals } from "./environment.ts";

@@ -1,5 +1,5 @@
 // Finds how the instances of a user's class can be compared, from the names of its members and from what they do.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 export interface ClassTraits {
   /** The name of the method that compares two instances. */

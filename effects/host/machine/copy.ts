@@ -2,7 +2,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
 import type { HostMachine } from "../shell/api.ts";
 import { logCodec } from "../shell/machine_codecs.ts";

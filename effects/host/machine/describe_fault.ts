@@ -1,7 +1,7 @@
 // Words the error of `checkMachine`: where the machine fails, what differs, and the likely cause.
 import { E } from "../../../core/fp_ts.ts";
-import { reasonOf } from "../../runtime/problem.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { listInWords } from "../../base/words.ts";
 import { InvalidResult } from "../shell/replica.ts";
 import { capture, NULL_PROTOTYPE } from "./capture.ts";
 import { callerOf, changeByCodec, changeOfCodecs, decodedAt, preparedAt } from "./commands.ts";

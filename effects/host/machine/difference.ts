@@ -1,6 +1,6 @@
 // Finds where two captured values differ. The order of keys is ignored, also in a `Map` or a `Set`, and so is the sign of
 // zero. If either matters to a machine, a later reply or state shows it.
-import { groupBy } from "../../runtime/group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { type Captured, Composite, haveSameKeys } from "./capture.ts";
 
 export interface Difference {

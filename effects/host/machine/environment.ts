@@ -1,5 +1,5 @@
 // Gives a machine's `apply` another clock and other random numbers, as another node would have them.
-import { type Random, seededRandom } from "../../runtime/random/random.ts";
+import { type Random, seededRandom } from "../../base/random/random.ts";
 
 /** Which clock and which random sequence a copy of the machine sees. */
 export interface Setting {

@@ -1,6 +1,6 @@
 // Turns two captured values back into objects, so that the methods of their classes can be called. The originals may have
 // been updated in place since, and a method that fills a cache must not change a machine's state.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { capture, type Captured, Composite } from "./capture.ts";
 
 export interface Rebuilt {

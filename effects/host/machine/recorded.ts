@@ -1,7 +1,7 @@
 // Tries a machine on the snapshots that real nodes have taken, perhaps with an earlier release of it.
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { capture } from "./capture.ts";
 import type { Checkpoint, Subject } from "./copy.ts";
 import { findDifference, findMissingField } from "./difference.ts";

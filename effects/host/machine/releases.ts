@@ -1,7 +1,7 @@
 // Runs the previous release of a machine beside the checked one, as the nodes of a cluster do during a deploy.
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { capture } from "./capture.ts";
 import { Copy, type Given, isComparedAsJson, type Subject, subjectOf } from "./copy.ts";
 import { findDifference } from "./difference.ts";

@@ -1,6 +1,6 @@
 // Notices when a state has a path, or a kind of value at a path, that no checkpoint has had, such as the first row of a
 // table. It runs after every command, so it reads only a bounded part of the state, from the root down.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 const MAX_VALUES = 256;
 

@@ -1,7 +1,7 @@
 // Compares snapshots whose codec may write the items of a collection in any order.
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 
 /** The value of a snapshot in JSON, so that a difference has a path. Any other snapshot stays bytes. */
 export function readable(data: Bytes): unknown {

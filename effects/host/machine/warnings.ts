@@ -1,6 +1,6 @@
 // Finds what a passed check has left open. A correct machine can cause each of these warnings, so none is a fault.
-import { equalBytes } from "../../runtime/bytes.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { equalBytes } from "../../base/bytes.ts";
+import { listInWords } from "../../base/words.ts";
 import { logCodec } from "../shell/machine_codecs.ts";
 import { orThrow } from "../shell/replica.ts";
 import { capture } from "./capture.ts";

@@ -7,9 +7,9 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Step } from "../../../core/step.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { HostStorage } from "../storage/storage.ts";
 
 /**

@@ -1,7 +1,7 @@
 // Ends requests at their timeout or their signal. Every request has a deadline by default, because the reducer may never
 // answer it (rule 8).
-import { follow } from "../../runtime/abortable.ts";
-import { type Cancel, type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { follow } from "../../base/abortable.ts";
+import { type Cancel, type Clock, systemClock } from "../../base/clock/clock.ts";
 
 export interface Limits {
   readonly timeoutMs: number;

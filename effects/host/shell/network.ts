@@ -11,7 +11,7 @@ import type { Node } from "../../../core/node.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
-import { formatValue } from "../../runtime/options/format_value.ts";
+import { formatValue } from "../../base/options/format_value.ts";
 import { peerMessageFor } from "../codecs.ts";
 import { Parts } from "./parts.ts";
 import type { Settings, Warn } from "./settings.ts";

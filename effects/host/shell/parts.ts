@@ -11,7 +11,7 @@ import {
   stepPartSender,
 } from "../../../core/host/parts/sender.ts";
 import type { Node } from "../../../core/node.ts";
-import { randomName, systemRandom } from "../../runtime/random/random.ts";
+import { randomName, systemRandom } from "../../base/random/random.ts";
 import type { Settings } from "./settings.ts";
 
 export class Parts {

@@ -5,9 +5,9 @@ import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../..
 import { step } from "../../../core/step.ts";
 import { markShell } from "../../json/shell_marks.ts";
 import { isObject } from "../../json/struct.ts";
-import { systemClock } from "../../runtime/clock/clock.ts";
-import { hasMethod, isFunction } from "../../runtime/options/guards.ts";
-import { systemRandom } from "../../runtime/random/random.ts";
+import { systemClock } from "../../base/clock/clock.ts";
+import { hasMethod, isFunction } from "../../base/options/guards.ts";
+import { systemRandom } from "../../base/random/random.ts";
 import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
 import type { StartHostOptions } from "./api.ts";
 

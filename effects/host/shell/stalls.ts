@@ -7,7 +7,7 @@ import { NO_STALL, observe, type Stall } from "../../../core/host/stalls.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Progress } from "../../../core/progress.ts";
-import { reasonOf } from "../../runtime/reason.ts";
+import { reasonOf } from "../../base/reason.ts";
 import type { Network } from "./network.ts";
 import type { Settings, Warn } from "./settings.ts";
 

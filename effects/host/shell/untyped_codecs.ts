@@ -5,7 +5,7 @@ import { equalBytes } from "../../../core/bytes.ts";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { findNonJson } from "./plain_json.ts";
 
 /**

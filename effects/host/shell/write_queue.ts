@@ -3,7 +3,7 @@
 import type { Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
-import { reasonOf } from "../../runtime/reason.ts";
+import { reasonOf } from "../../base/reason.ts";
 import { encodeWrite, type HostStorage } from "../storage/storage.ts";
 import type { Warn } from "./settings.ts";
 

@@ -2,9 +2,9 @@
 import { E, O } from "../../../core/fp_ts.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Durable } from "../../../core/start.ts";
-import { after } from "../../runtime/clock/clock.ts";
-import { partsOf } from "../../runtime/parts_of.ts";
-import { randomName, seededRandom, systemRandom } from "../../runtime/random/random.ts";
+import { after } from "../../base/clock/clock.ts";
+import { partsOf } from "../../base/parts_of.ts";
+import { randomName, seededRandom, systemRandom } from "../../base/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import {

@@ -7,7 +7,7 @@ import { type Bytes, EMPTY_PROPOSAL, type Entry, entryAt, type EntryId, proposal
 import { O } from "../../../core/fp_ts.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import { afterWrite, type DurableState, EMPTY_DISK } from "../pure_host.ts";
 
 const LOG_KINDS = ["term", "vote", "append", "append", "commit", "replace", "shorten", "reopen", "reopen"] as const;

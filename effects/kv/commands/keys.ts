@@ -1,7 +1,7 @@
 // Commands for keys of any type.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
 import { command, parent, typed } from "../engine/definition.ts";
 import { fail, NO_SUCH_DATABASE } from "../engine/errors.ts";

@@ -1,6 +1,6 @@
 // The longest common subsequence of two strings.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { concatBytes } from "../../runtime/bytes.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import type { DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail } from "../engine/errors.ts";

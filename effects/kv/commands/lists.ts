@@ -1,6 +1,6 @@
 // Lists.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail, FAILURES, wrongArity } from "../engine/errors.ts";

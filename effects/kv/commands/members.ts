@@ -2,7 +2,7 @@
 // cursor that works on every node without stored state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { compareBytes } from "../../runtime/bytes.ts";
+import { compareBytes } from "../../base/bytes.ts";
 import type { Collection, Context, Handler } from "../engine/context.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, forProtocol, integer, list, pairList, type RespReply, text } from "../engine/reply.ts";

@@ -2,8 +2,8 @@
 // scan resumes, and a replicated registry maps it back.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes } from "../../runtime/bytes.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { compareBytes } from "../../base/bytes.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";

@@ -1,6 +1,6 @@
 // Sets.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";

@@ -1,7 +1,7 @@
 // Sorts lists, sets and sorted sets.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../base/bytes.ts";
 import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { bulk, integer, list, type RespReply } from "../engine/reply.ts";

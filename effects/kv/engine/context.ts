@@ -1,7 +1,7 @@
 // What a command can see and do. Everything here is the same on every replica.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { type Random, seededRandom } from "../../runtime/random/random.ts";
+import { type Random, seededRandom } from "../../base/random/random.ts";
 import type { Attributes, KeySpace, KeyType, Registries } from "../machine/key_space.ts";
 import type { KvReply } from "../machine/command.ts";
 import type { KvEvent, ScriptLog } from "../machine/events.ts";

@@ -1,5 +1,5 @@
 // Work that can pause. Commands share their thread with heartbeats, so long ones are generators.
-import { type Clock, TimeSlice } from "../../runtime/clock/clock.ts";
+import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
 
 /** A point at which work may pause, or a promise that must settle before it continues. */
 export type Step = undefined | Promise<unknown>;

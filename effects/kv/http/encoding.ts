@@ -3,7 +3,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { fromBase64, hexDigit, toBase64 } from "../../runtime/bytes.ts";
+import { fromBase64, hexDigit, toBase64 } from "../../base/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { COLUMN_FAMILIES, type ColumnFamily } from "../store/pair.ts";
 

@@ -5,13 +5,13 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
-import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
+import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { both, parseQuery } from "../../runtime/http/query_string.ts";
 import { writeOptions } from "../../runtime/http/front_end.ts";
-import { isBase64 } from "../../runtime/input/json.ts";
+import { isBase64 } from "../../base/input/json.ts";
 import type { RequestOptions } from "../../runtime/node/contract/raft_node.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Call, HttpResult } from "./call.ts";
 import { type Encoding, stringOf } from "./encoding.ts";
 

@@ -1,22 +1,22 @@
 // RaftKV's HTTP server.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { type HttpServer, serveHttp } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
-import { errorLogger } from "../../runtime/logging/writers.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { nodeHandler } from "../../runtime/monitor/node_server.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import type { KvNode } from "./call.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
-import { decodeOrThrow, type OptionTable } from "../../runtime/options/decode.ts";
-import { ALLOW_LISTS, CALLBACK, LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { ALLOW_LISTS, CALLBACK, LOGGER_OPTION } from "../../base/options/common_rows.ts";
 
 export type { HttpServer };
 

@@ -32,7 +32,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { Enumeration } from "../../runtime/wire/enumeration.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../runtime/wire/option.ts";
 import { decode, Reader } from "../../runtime/wire/reader.ts";

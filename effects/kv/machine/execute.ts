@@ -3,7 +3,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { CommandError, LimitExceeded } from "../engine/errors.ts";
 import { complete, countSteps, type Steps, type Work } from "../engine/steps.ts";
 import { MAX_REPLY_BYTES, readKeys, totalLength } from "./answer_query.ts";

@@ -2,7 +2,7 @@
 // small part of the reply, which keeps plain writes free of bookkeeping.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { AppliedCommand } from "../../runtime/node/contract/raft_node.ts";
 import type { Count, Executed, Failed, KvCommand, KvReply, Lifetime, Transaction, Written } from "./command.ts";
 import type { AllDeleted, KeyChange, KeyDeleted, KeySet, KvEvent } from "./events.ts";

@@ -3,8 +3,8 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { equalBytes } from "../../base/bytes.ts";
+import { isInstance } from "../../base/realm.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1, copyWord, newWord, readUint48, UINT48, withUint48 } from "../engine/words.ts";

@@ -1,15 +1,15 @@
 // RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
-import { type Cancel, type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock, turnTime } from "../../base/clock/clock.ts";
 import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
 import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
-import { IS_UNLINKED, isUnlinked } from "../../runtime/disk/unlinked.ts";
+import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
 import { notifyStart, ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";

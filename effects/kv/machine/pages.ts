@@ -9,7 +9,7 @@
 // Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { readList } from "../engine/call_codec.ts";

@@ -2,7 +2,7 @@
 // access by key, access by rank and removal of a range all take logarithmic time. Underfull pages are not merged; empty
 // ones are deleted.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes, equalBytes } from "../../runtime/bytes.ts";
+import { compareBytes, equalBytes } from "../../base/bytes.ts";
 import type { Steps } from "../engine/steps.ts";
 import { commonPrefix } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";

@@ -11,14 +11,14 @@ import { decodeConfChange, proposeConfChange } from "../../../core/conf_change_b
 import { configuration, type ConfigurationIds, isJoint, isVoter, NO_MEMBERS } from "../../../core/configuration.ts";
 import { EMPTY_PROPOSAL, type Entry, entryAt, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
-import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
-import { BadInput, refused } from "../../runtime/input/bad_input.ts";
+import { type Clock, dateOf, systemClock } from "../../base/clock/clock.ts";
+import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { FEATURE_VERSIONS, firstTermOfEpoch, memberChange } from "../../runtime/node/state/cluster_record.ts";
 import { loadMetadata, saveMetadata } from "../../runtime/node/state/metadata.ts";
 import type { Durability } from "../../runtime/node/contract/state_machine.ts";
 import { SystemState } from "../../runtime/node/state/system_state.ts";
-import type { Problem } from "../../runtime/problem.ts";
-import { type Random, randomName, systemRandom } from "../../runtime/random/random.ts";
+import type { Problem } from "../../base/problem.ts";
+import { type Random, randomName, systemRandom } from "../../base/random/random.ts";
 import type { Found, OpenStorage } from "../../runtime/storage/storage.ts";
 
 /** The configuration as of a log index. */

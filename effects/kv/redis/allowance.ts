@@ -1,5 +1,5 @@
 // Gives calls their disk allowance. Disks differ between replicas, so the proposing node decides and the log carries it.
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { supports } from "../../runtime/node/state/cluster_record.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
 import {

@@ -2,9 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { compareBytes } from "../../runtime/bytes.ts";
-import { type Clock, dateOf, turnTime } from "../../runtime/clock/clock.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
+import { compareBytes } from "../../base/bytes.ts";
+import { type Clock, dateOf, turnTime } from "../../base/clock/clock.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import { type Feature, supports } from "../../runtime/node/state/cluster_record.ts";
 import type { ProposeError, RaftNode, ReadOptions } from "../../runtime/node/contract/raft_node.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";

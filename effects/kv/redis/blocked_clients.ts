@@ -8,7 +8,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { supports } from "../../runtime/node/state/cluster_record.ts";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Cancel } from "../../runtime/clock/clock.ts";
+import type { Cancel } from "../../base/clock/clock.ts";
 import type { ProposeError, Session } from "../../runtime/node/contract/raft_node.ts";
 import { int } from "../commands/parse.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";

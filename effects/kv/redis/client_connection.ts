@@ -1,7 +1,7 @@
 // Connects a client's socket to its request handler.
-import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
 import { rightsOf } from "../../runtime/http/token.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { error, NOTHING, type RespReply } from "../engine/reply.ts";
 import type { UnreadReplies } from "./client_memory.ts";

@@ -1,6 +1,6 @@
 // Bounds the total memory of a server's requests and replies. Limits per connection are not enough: one value can exceed
 // them, and there can be thousands of connections.
-import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
 export interface Receiver {
   /** Closes the connection, and logs why. */

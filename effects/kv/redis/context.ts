@@ -2,9 +2,9 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { Tokens } from "../../runtime/http/token.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { CommandInfo } from "../engine/command_table.ts";
 import type { DataCommand } from "../engine/context.ts";

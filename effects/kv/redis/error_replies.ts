@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, dateOf } from "../../runtime/clock/clock.ts";
+import { type Clock, dateOf } from "../../base/clock/clock.ts";
 import { clueInWords } from "../../runtime/findings/clue.ts";
 import type { ProposalRejected, ProposeError, WhyRejected } from "../../runtime/node/contract/raft_node.ts";
 import type { Address } from "../../runtime/storage/storage.ts";

@@ -1,5 +1,5 @@
 // Coalesces the replies of one event-loop turn into one write per connection.
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 
 export interface Flushable {
   flush(): void;

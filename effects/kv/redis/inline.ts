@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { hexDigit } from "../../runtime/bytes.ts";
+import { hexDigit } from "../../base/bytes.ts";
 
 const SPACE = 0x20;
 const DOUBLE_QUOTE = 0x22;

@@ -2,10 +2,10 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
-import type { Problem } from "../../runtime/problem.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import type { Problem } from "../../base/problem.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { InfoSections, RespCounters } from "./context.ts";

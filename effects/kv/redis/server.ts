@@ -8,15 +8,15 @@ import { createServer, isIP, type Server, type Socket as NetSocket } from "node:
 import { Duplex } from "node:stream";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock, turnTime } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock, turnTime } from "../../base/clock/clock.ts";
 import { rightsOf } from "../../runtime/http/token.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
-import { limitRepeats } from "../../runtime/logging/repeats.ts";
-import { errorLogger } from "../../runtime/logging/writers.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { limitRepeats } from "../../base/logging/repeats.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
-import { keepAccepting } from "../../runtime/platform/keep_accepting.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import { keepAccepting } from "../../base/platform/keep_accepting.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../../runtime/http/cannot_listen.ts";
@@ -35,9 +35,9 @@ import type { RespServer, RespServerOptions } from "./options.ts";
 import { SizedReads } from "./sized_reads.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
-import { decodeOrThrow, type OptionTable } from "../../runtime/options/decode.ts";
-import { CALLBACK, LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
-import { OPT_IN } from "../../runtime/options/types.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { CALLBACK, LOGGER_OPTION } from "../../base/options/common_rows.ts";
+import { OPT_IN } from "../../base/options/types.ts";
 
 const OPTION_TABLE: OptionTable<RespServerOptions> = {
   listen: {},

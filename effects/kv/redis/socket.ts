@@ -1,7 +1,7 @@
 // Socket helpers.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { concatBytes } from "../../runtime/bytes.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 
 /** The subset of `Deno.TcpConn` that the server needs. */
 export interface Socket {

@@ -1,8 +1,8 @@
 // The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
 // subscribers.
 import type { Bytes } from "../../../core/entry.ts";
-import { concatBytes } from "../../runtime/bytes.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { AppliedCommand, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { literalPrefix, matchesGlob } from "../engine/glob.ts";
 import { bulk, type RespReply, text } from "../engine/reply.ts";

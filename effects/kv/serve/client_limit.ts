@@ -3,10 +3,10 @@
 // Excess Redis clients and HTTP watches are refused. The HTTP server has no accept hook, so idle connections are closed.
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
-import { limitRepeats } from "../../runtime/logging/repeats.ts";
-import { mayRead, mayRun } from "../../runtime/platform/permissions.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { limitRepeats } from "../../base/logging/repeats.ts";
+import { mayRead, mayRun } from "../../base/platform/permissions.ts";
 
 /** File descriptors withheld from clients, capped at half of the limit. */
 const RESERVED_FILES = 200;

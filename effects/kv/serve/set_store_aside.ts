@@ -1,7 +1,7 @@
 // Moves RaftKV's store aside when its node starts over under a new id. `runtime/storage/set_aside.ts` moves the log.
 import { existsSync, renameSync } from "node:fs";
 import * as O from "fp-ts/lib/Option.js";
-import { systemDisk } from "../../runtime/disk/system_disk.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
 import { Folder } from "../../runtime/storage/folder.ts";
 import { REMOVED_SUFFIX, removedSuffixes } from "../../runtime/storage/set_aside.ts";
 import { removeStore } from "../store/sqlite/database_files.ts";

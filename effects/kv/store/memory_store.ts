@@ -2,7 +2,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/contract/state_machine.ts";
 import { OrderedMap } from "./ordered_map.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";

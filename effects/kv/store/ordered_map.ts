@@ -3,7 +3,7 @@
 // A map mutates the nodes it owns and clones shared nodes before changing them. Full nodes are split and empty nodes
 // are removed. Sparse nodes are not merged, because they cost little and stores rarely shrink permanently.
 import type { Bytes } from "../../../core/entry.ts";
-import { compareBytes } from "../../runtime/bytes.ts";
+import { compareBytes } from "../../base/bytes.ts";
 
 /** The maximum number of keys in a leaf, or children in a branch. */
 const MAX_KEYS = 32;

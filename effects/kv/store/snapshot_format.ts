@@ -11,7 +11,7 @@
 //
 // `elements` and `system` stay empty until all members support them, so they need no new version.
 import type { Bytes } from "../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../base/bytes.ts";
 import { STORED_FAMILIES } from "./pair.ts";
 import { StoreFailure } from "./store.ts";
 

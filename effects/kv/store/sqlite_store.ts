@@ -14,20 +14,20 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Cancel, type Clock, systemClock, wait } from "../../runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import {
   type Durability,
   type Restored,
   StateCorruption,
   type SystemRecord,
 } from "../../runtime/node/contract/state_machine.ts";
-import { IS_UNLINKED, isMissing, namesOf } from "../../runtime/disk/unlinked.ts";
-import { NO_SPACE } from "../../runtime/input/no_space.ts";
+import { IS_UNLINKED, isMissing, namesOf } from "../../base/disk/unlinked.ts";
+import { NO_SPACE } from "../../base/input/no_space.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
 import { ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
-import { type Random, systemRandom } from "../../runtime/random/random.ts";
+import { type Random, systemRandom } from "../../base/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
@@ -39,8 +39,8 @@ import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
-import { decodeOrThrow } from "../../runtime/options/decode.ts";
-import { OPT_IN } from "../../runtime/options/types.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
+import { OPT_IN } from "../../base/options/types.ts";
 
 /** The delay after a delete, during which new writes may reuse the space. */
 const DELAY_MS = 5000;

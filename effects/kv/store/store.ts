@@ -2,9 +2,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/contract/state_machine.ts";
-import { Problem, recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Pair, Pairs, StoredFamily } from "./pair.ts";
 
 /**

@@ -6,7 +6,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Found } from "../../runtime/storage/storage.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { recognizeAcrossCopies } from "../../base/problem.ts";
 
 /** A check's view of one machine. */
 export interface HostView {

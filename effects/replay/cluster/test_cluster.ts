@@ -4,7 +4,7 @@ import { type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Host, isForPeer } from "../../host/pure_host.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { Violation } from "../checks/check.ts";
 import { type ClusterEvent, eventsSince, HistoryChecker, toMessageLog } from "./history.ts";
 import {
@@ -17,7 +17,7 @@ import {
   type TestClusterOptions,
 } from "./state.ts";
 import * as transitions from "./transitions.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { recognizeAcrossCopies } from "../../base/problem.ts";
 
 /** Selects messages in flight, by a predicate or by fields that must all match. `id` is the packet's ID. */
 export type MessageFilter =

@@ -17,7 +17,7 @@ import {
   makeSnapshot,
   runEffects,
 } from "../../host/pure_host.ts";
-import { seededRandom } from "../../runtime/random/random.ts";
+import { seededRandom } from "../../base/random/random.ts";
 import type { ClusterEvent } from "./history.ts";
 import { linkKey, type Packet, type State } from "./state.ts";
 

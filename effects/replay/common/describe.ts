@@ -15,7 +15,7 @@ import type {
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
 import { whyNoVote, type WhyRefused } from "../../../core/vote.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { listInWords } from "../../base/words.ts";
 import { quoteReason } from "../../runtime/findings/move_reasons.ts";
 
 /** @ignore A position as index and term: `5/2`. */

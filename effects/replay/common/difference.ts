@@ -6,8 +6,8 @@ import { listInflights } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Step } from "../../../core/step.ts";
-import { toBase64 } from "../../runtime/bytes.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { toBase64 } from "../../base/bytes.ts";
+import { isInstance } from "../../base/realm.ts";
 
 /** @ignore Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");

@@ -1,6 +1,6 @@
 // A read-only list that computes each element when it is read. It has the methods of an array, but its views copy no
 // elements, so a pass over millions of them leaves only short-lived garbage.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { lastUpTo } from "./binary_search.ts";
 
 type Test<A> = (value: A, index: number) => unknown;

@@ -1,8 +1,8 @@
 // Shrinks a log by leaving out lines. The reducer cannot say what another implementation would have sent in a shorter
 // run, so every line of the result is one of the original.
 import * as E from "fp-ts/lib/Either.js";
-import { groupBy } from "../../runtime/group_by.ts";
-import { attempt } from "../../runtime/problem.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { attempt } from "../../base/problem.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import { detached } from "../message_log/events/log_event.ts";

@@ -1,7 +1,7 @@
 // Forks one node's run by changing its inputs after a given step. Peers do not react: their messages stay as recorded.
 // `fork_timeline.ts` forks a whole cluster.
 import type { Message } from "../../../core/message.ts";
-import { Problem, recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Input, Run } from "../recording/run.ts";
 
 /** Changes to a run's inputs. */

@@ -10,7 +10,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf } from "../../host/pure_host.ts";
-import { toBase64 } from "../../runtime/bytes.ts";
+import { toBase64 } from "../../base/bytes.ts";
 import { encode, writeMessage } from "../../runtime/wire/mod.ts";
 import { isSelfAddressed } from "../common/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";

@@ -1,7 +1,7 @@
 // A timeline drops some details of a native message log that `replay` uses. These functions add them to the events of the
 // timeline again, so that `replay` finds the same in a log that is written from those events.
 import type { NodeId } from "../../../core/entry.ts";
-import { groupBy } from "../../runtime/group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { pushTo } from "../common/push_to.ts";
 import type { Findings } from "../message_log/report/findings.ts";
 import { isJustStarted } from "../message_log/fold/host_contract/watcher.ts";

@@ -1,6 +1,6 @@
 // Shortens a list while a predicate still holds, by delta debugging (ddmin; Zeller, "Yesterday, my program worked.
 // Today, it does not. Why?").
-import { partsOf } from "../../runtime/parts_of.ts";
+import { partsOf } from "../../base/parts_of.ts";
 
 export { partsOf };
 

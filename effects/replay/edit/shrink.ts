@@ -9,7 +9,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
 import { differencesOf } from "../common/difference.ts";
 import { isFromPeer } from "../common/message_origin.ts";

@@ -1,6 +1,6 @@
 // Generates a Deno test that plays a script and asserts a property.
 import { Log } from "../../../core/log.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Script, ScriptLine } from "./script.ts";
 import { describeMessage } from "../common/describe.ts";
 

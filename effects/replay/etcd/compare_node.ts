@@ -20,7 +20,7 @@ import {
   type Snapshot,
   start,
 } from "../../../core/mod.ts";
-import { toBase64 } from "../../runtime/bytes.ts";
+import { toBase64 } from "../../base/bytes.ts";
 import { compareMessages, type MessageFields, toMessageFields } from "./compare_outbox.ts";
 import type { Differences } from "./difference.ts";
 import {

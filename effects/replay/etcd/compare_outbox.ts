@@ -14,7 +14,7 @@ import {
   type Refused,
   type Rejected,
 } from "../../../core/mod.ts";
-import { toBase64 } from "../../runtime/bytes.ts";
+import { toBase64 } from "../../base/bytes.ts";
 import { isEqual } from "../common/difference.ts";
 import type { Differences } from "./difference.ts";
 import {

@@ -16,7 +16,7 @@ import {
   varintSize,
 } from "../../../core/mod.ts";
 import type { HardState } from "../../../core/outbox.ts";
-import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
+import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import type { RecordedHardState } from "./recorded.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
 

@@ -2,8 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { reasonOf } from "../../runtime/problem.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
 import { describeErrors } from "../../json/errors.ts";
 import { type Line, LINE_CODECS } from "./recorded.ts";
 

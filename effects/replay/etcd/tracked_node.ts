@@ -12,7 +12,7 @@ import {
   type Step,
   step as coreStep,
 } from "../../../core/mod.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";
 import { compareReady, PendingReady } from "./pending_ready.ts";

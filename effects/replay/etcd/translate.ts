@@ -1,8 +1,8 @@
 // Translates etcd-io/raft recordings to native ones, so that other tools need only one format. A file can hold many
 // independent runs.
 import * as E from "fp-ts/lib/Either.js";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { isBlank } from "../../runtime/input/text_lines.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { isBlank } from "../../base/input/text_lines.ts";
 import { type Place, RecordingError } from "../recording/record.ts";
 import { parseLine } from "./parse_line.ts";
 import type { HeaderLine } from "./recorded.ts";

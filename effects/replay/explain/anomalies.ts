@@ -1,6 +1,6 @@
 // Lists the anomalies in a timeline, other than elections.
-import { groupBy } from "../../runtime/group_by.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { listInWords } from "../../base/words.ts";
 import {
   describeMessage,
   describeObjection,

@@ -1,6 +1,6 @@
 // Finds the retries of a client request: other proposals that carry the same request.
 import type { EntryId, Proposal } from "../../../core/entry.ts";
-import { equalBytes } from "../../runtime/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { pushTo } from "../common/push_to.ts";
 import type { Timeline } from "../timeline/timeline.ts";
@@ -8,7 +8,7 @@ import { describeObjection, describeRejection, position } from "../common/descri
 import { kvRequestIn } from "./kv_data.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
 import { findWrites, type ProposalOutcome } from "../timeline/index/requests.ts";
-import { capital, listInWords } from "../../runtime/words.ts";
+import { capital, listInWords } from "../../base/words.ts";
 
 /** Reports the attempts of the request in `entry`, other than the one proposed in step `first` or stored at `own`. */
 export function narrateAttempts(

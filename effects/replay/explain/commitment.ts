@@ -7,7 +7,7 @@ import { describeConfiguration, many } from "../common/describe.ts";
 import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import type { Narrator } from "../common/sentence.ts";
-import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
+import { capital, listInWords, nodesInWords } from "../../base/words.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
 import { unrecordedMembers } from "../timeline/index/runs.ts";
 import { formatStepTime } from "./format_time.ts";

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { many, whyIgnored } from "../common/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { Narrator } from "../common/sentence.ts";
-import { capital } from "../../runtime/words.ts";
+import { capital } from "../../base/words.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";
 import type { Submission } from "../timeline/index/requests.ts";
 import { laterRun, latestRun } from "../timeline/index/runs.ts";

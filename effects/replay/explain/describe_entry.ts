@@ -7,7 +7,7 @@ import { type Bytes, isConfChange, type Proposal } from "../../../core/entry.ts"
 import { LeftOut } from "../recording/payload.ts";
 import { many } from "../common/describe.ts";
 import { describeKvData } from "./kv_data.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { listInWords } from "../../base/words.ts";
 
 /** Returns a short description of an entry's data, or null if the data is not recognized. */
 export type Describer = (data: Bytes) => string | null;

@@ -11,7 +11,7 @@ import {
 } from "./describe_delivery.ts";
 import { readAt, type ReadHistory, type ReadOutcome } from "../timeline/index/reads.ts";
 import { formatSteps, type Narrator } from "../common/sentence.ts";
-import { capital, nodesInWords } from "../../runtime/words.ts";
+import { capital, nodesInWords } from "../../base/words.ts";
 import { findLaterStep } from "../timeline/index/runs.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";
 import { formatStepTime } from "./format_time.ts";

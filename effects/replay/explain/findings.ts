@@ -5,7 +5,7 @@ import { Narrator, type Sentence } from "../common/sentence.ts";
 import { many } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { findingsOf, nextStepsOf } from "../findings/findings_of.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import type { TimeRange } from "./format_time.ts";
 import type { ReplicaAlarm } from "./replica_alarms.ts";

@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import type { CheckedGroup, LogStory } from "../message_log/check/checked_log.ts";
 import { type LogEvent, peerMessageOf } from "../message_log/events/log_event.ts";
 import { addressed, many, position } from "../common/describe.ts";

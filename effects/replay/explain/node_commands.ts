@@ -1,7 +1,7 @@
 // Describes the commands in a recording of `startNode`, whose entries wrap each command with its time and its session.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { escapeControls } from "../../runtime/logging/writers.ts";
+import { escapeControls } from "../../base/logging/writers.ts";
 import type { Describer } from "./describe_entry.ts";
 import type { KeyOptions } from "./key_writes.ts";
 import { commandIn, describeKvData } from "./kv_data.ts";

@@ -1,6 +1,6 @@
 // Explains how an entry was replicated: which nodes hold it, and why the others do not.
 import type { NodeId } from "../../../core/entry.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { listInWords } from "../../base/words.ts";
 import { many, position, whyIgnored } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
 import type { Message, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { capital, nodesInWords } from "../../runtime/words.ts";
+import { capital, nodesInWords } from "../../base/words.ts";
 import { changesOf, describeChanged, type Difference } from "../common/difference.ts";
 import {
   addressed,

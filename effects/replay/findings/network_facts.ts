@@ -14,7 +14,7 @@ import {
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import type { Ways } from "../../runtime/findings/finding.ts";
-import { groupBy } from "../../runtime/group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";

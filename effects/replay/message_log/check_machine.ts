@@ -9,7 +9,7 @@ import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from ".
 import { type Replica, replicaOf } from "../../host/shell/replica.ts";
 import { definedOptions, refuse } from "../../host/validate.ts";
 import type { NodeHistory } from "../../runtime/history/node_history.ts";
-import { reasonOf } from "../../runtime/problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 import { committedHistories } from "./committed_histories.ts";
 
 /**

@@ -4,11 +4,11 @@
 // fetches the lines that the report quotes.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { describeOtherCompression, gunzipped } from "../../runtime/input/gzip.ts";
-import { decodeLines, splitLines } from "../../runtime/input/text_lines.ts";
-import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { describeOtherCompression, gunzipped } from "../../base/input/gzip.ts";
+import { decodeLines, splitLines } from "../../base/input/text_lines.ts";
+import { attemptNow, type Problem, reasonOf } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Findings } from "./report/findings.ts";
 import type { Node } from "./formats/native/node.ts";
 import type { HooksFor, ReplayedLog } from "./replay_files.ts";

@@ -2,7 +2,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { attemptNow, type Problem } from "../../runtime/problem.ts";
+import { attemptNow, type Problem } from "../../base/problem.ts";
 import type { Findings } from "./report/findings.ts";
 import { kindOfState } from "./fold/log_fold.ts";
 import type { Message } from "./formats/native/message.ts";

@@ -1,8 +1,8 @@
 // Takes the given files through the stages, up to the prepared logs that `replay_files.ts` checks.
 //
 // README.md follows a numbered line through this file. What only other lines need is in `unnumbered_logs.ts`.
-import { groupBy } from "../../runtime/group_by.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import type { Reducer } from "../recording/run.ts";
 import { checkEvents } from "./check/check_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { markShell } from "../../json/shell_marks.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { PackedNumbers } from "../common/packed_numbers.ts";

@@ -4,9 +4,9 @@
 // they complete that run, because `explain` would refuse an earlier run beside the current one.
 import { readdir, realpath, stat } from "node:fs/promises";
 import type { NodeId } from "../../../core/entry.ts";
-import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
-import { describeOtherCompression } from "../../runtime/input/gzip.ts";
-import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
+import { readFirstBytes } from "../../base/input/file_chunks.ts";
+import { describeOtherCompression } from "../../base/input/gzip.ts";
+import type { TextLinesOptions } from "../../base/input/text_lines.ts";
 import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
 import { type Opening, openingOf, opensAsNative, opensWithMessages } from "../message_log/classify/opening.ts";
 import { runPasses, SavedLog } from "../message_log/lines/saved_log.ts";

@@ -1,10 +1,10 @@
 // Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
 import { readdir, realpath, stat } from "node:fs/promises";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { readChunks, readFirstBytes } from "../../runtime/input/file_chunks.ts";
-import { describeFileError } from "../../runtime/input/file_error.ts";
-import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
-import { decodeLines, TextLines, type TextLinesOptions } from "../../runtime/input/text_lines.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { readChunks, readFirstBytes } from "../../base/input/file_chunks.ts";
+import { describeFileError } from "../../base/input/file_error.ts";
+import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
+import { decodeLines, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
 import { LineRestorer } from "../message_log/lines/restore_lines.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
 

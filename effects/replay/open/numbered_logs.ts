@@ -1,6 +1,6 @@
 // Adds the files with numbered lines to the logs of a directory, whatever their names are.
 import { readdir } from "node:fs/promises";
-import { describeOtherCompression } from "../../runtime/input/gzip.ts";
+import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { hasMarker } from "../message_log/parse/numbered/numbered_files.ts";
 import { patternOf } from "../message_log/lines/file_names.ts";
 import { type LogSource, runPasses } from "../message_log/lines/saved_log.ts";

@@ -4,9 +4,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { checkFile, readLines } from "../../runtime/input/reader.ts";
-import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { checkFile, readLines } from "../../base/input/reader.ts";
+import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import { translateRuns } from "../etcd/translate.ts";
 import { findRecordings } from "./find_recordings.ts";
 import {
@@ -16,7 +16,7 @@ import {
   type ReadOptions,
   readRecordings,
 } from "./read_recordings.ts";
-import type { ReadCount } from "../../runtime/input/read_count.ts";
+import type { ReadCount } from "../../base/input/read_count.ts";
 
 export interface OpenRecording extends NodeRecording {
   /** The file paths, in order. */

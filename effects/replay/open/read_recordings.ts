@@ -1,8 +1,8 @@
 // Reads every supported format as per-node records. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../core/entry.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { translateRun } from "../etcd/translate.ts";
-import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
+import type { TextLinesOptions } from "../../base/input/text_lines.ts";
 import type { LogStory } from "../message_log/check/checked_log.ts";
 import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report/report.ts";
@@ -10,7 +10,7 @@ import { translateLogs } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../recording/reader.ts";
 import type { Records } from "../recording/record.ts";
-import type { ReadCount } from "../../runtime/input/read_count.ts";
+import type { ReadCount } from "../../base/input/read_count.ts";
 
 export interface FoundRecording {
   /** The directory or file name. */

@@ -2,10 +2,10 @@
 import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
 import * as O from "fp-ts/lib/Option.js";
-import { groupBy } from "../../runtime/group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { readRecording } from "../recording/reader.ts";
 import { sequenceOf } from "../recording/segment_name.ts";
-import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
+import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 

@@ -3,9 +3,9 @@
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import * as O from "fp-ts/lib/Option.js";
-import { equalBytes } from "../../runtime/bytes.ts";
-import { readFirstBytes } from "../../runtime/input/file_chunks.ts";
-import { describeOtherCompression, isGzip } from "../../runtime/input/gzip.ts";
+import { equalBytes } from "../../base/bytes.ts";
+import { readFirstBytes } from "../../base/input/file_chunks.ts";
+import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
 import { FORMATS, startsWithMagic } from "../../runtime/wire/version.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
 import { SEGMENT_SUFFIX, sequenceOf } from "../recording/segment_name.ts";

@@ -1,7 +1,7 @@
 // Reads segments from a {@linkcode Disk}, such as a simulated one.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Disk } from "../../runtime/disk/disk.ts";
+import type { Disk } from "../../base/disk/disk.ts";
 import type { RecordingFile } from "./reader.ts";
 import { sequenceOf } from "./segment_name.ts";
 

@@ -13,7 +13,7 @@ import { writeFormat } from "../../runtime/wire/version.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { PayloadStripper } from "./payload.ts";
-import { VERSION } from "../../runtime/version.ts";
+import { VERSION } from "../../base/version.ts";
 import type { KeyframeCause } from "./record.ts";
 import { beginSteps, endSteps, writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
 import { SegmentFiles } from "./segment_files.ts";
@@ -21,7 +21,7 @@ import { StepChecks } from "./step_checks.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
 import { beginFrame, endFrame } from "../../runtime/wire/frame.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";
-import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
 /** At this size, a frame is closed and a flush is scheduled. */
 const FLUSH_THRESHOLD_BYTES = 1 << 16;

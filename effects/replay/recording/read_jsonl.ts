@@ -1,6 +1,6 @@
 // Reads recordings from JSON Lines. Any corruption is reported with file and line.
 import * as E from "fp-ts/lib/Either.js";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "../../json/errors.ts";
 import {
@@ -14,7 +14,7 @@ import {
   type StepLine,
 } from "./json_record.ts";
 import type { JsonCodec } from "../../json/values.ts";
-import { isBlank } from "../../runtime/input/text_lines.ts";
+import { isBlank } from "../../base/input/text_lines.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
 

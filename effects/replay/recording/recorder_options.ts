@@ -1,10 +1,10 @@
 // The options of the file recorder.
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Disk } from "../../runtime/disk/disk.ts";
-import { type Logger, silentLogger } from "../../runtime/logging/logger.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import type { Disk } from "../../base/disk/disk.ts";
+import { type Logger, silentLogger } from "../../base/logging/logger.ts";
 import type { Payloads } from "./payload.ts";
-import { LOGGER_OPTION } from "../../runtime/options/common_rows.ts";
-import { decodeOrThrow } from "../../runtime/options/decode.ts";
+import { LOGGER_OPTION } from "../../base/options/common_rows.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
 
 /** Options for `fileRecorder`. */
 export interface FileRecorderOptions {

@@ -4,9 +4,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Disk, DiskError, type DiskFile, vacate } from "../../runtime/disk/disk.ts";
-import { contentOf } from "../../runtime/disk/content_of.ts";
-import type { Logger } from "../../runtime/logging/logger.ts";
+import { type Disk, DiskError, type DiskFile, vacate } from "../../base/disk/disk.ts";
+import { contentOf } from "../../base/disk/content_of.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { SegmentDecoder } from "./segment_decoder.ts";
 import { segmentName, sequenceOf } from "./segment_name.ts";

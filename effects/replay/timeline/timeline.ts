@@ -5,7 +5,7 @@ import type { IgnoreReason, Message, PeerMessage, Persisted } from "../../../cor
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
-import type { Problem } from "../../runtime/problem.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { DuplicateId } from "../checks/deployment/duplicate_ids.ts";
 import type { Place, PlacedRecord } from "../recording/record.ts";
 

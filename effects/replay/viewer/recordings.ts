@@ -1,7 +1,7 @@
 // Finds the recordings of running nodes.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { orThrow } from "../../runtime/problem.ts";
+import { orThrow } from "../../base/problem.ts";
 import { classifyPath, findRecordings } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 

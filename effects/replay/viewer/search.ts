@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { listInWords } from "../../base/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
 import { matchingRanges, parseTimes } from "../explain/parse_time.ts";

@@ -5,11 +5,11 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Disk, DiskFile } from "../disk/disk.ts";
-import { SYSTEM_PATHS } from "../disk/system_paths.ts";
-import { BadInput } from "../input/bad_input.ts";
-import { attempt, attemptNow, type Problem } from "../problem.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import type { Disk, DiskFile } from "../../base/disk/disk.ts";
+import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
 import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
 
 /** An open backup file. */

@@ -9,16 +9,16 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { SYSTEM_PATHS } from "../disk/system_paths.ts";
-import { BadInput } from "../input/bad_input.ts";
+import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { identify, loadMetadata, saveMetadata } from "../node/state/metadata.ts";
 import { readRecords, snapshotContents, SystemState } from "../node/state/system_state.ts";
-import { attempt, type Problem } from "../problem.ts";
-import type { Random } from "../random/random.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
+import type { Random } from "../../base/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
-import { dateOf, systemClock } from "../clock/clock.ts";
+import { dateOf, systemClock } from "../../base/clock/clock.ts";
 import { type ClusterRecord, EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";
 
 /** Options for {@linkcode restoreBackup}. */

@@ -1,7 +1,7 @@
 // `raftfold restore` always writes the log into `raft` below its `--data`, as RaftKV expects. The `dataDir` of
 // `replicate` and `runOnLeader` is normally the log itself, so for a program's backup a note points them there.
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { systemDisk } from "../disk/system_disk.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
 
 const NOTE = "RESTORED";
 const NOTE_TEXT = "Written by `raftfold restore`. Keep this file: it tells the program that its data is in ./raft.\n";

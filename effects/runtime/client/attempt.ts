@@ -6,12 +6,12 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { clueInWords } from "../findings/clue.ts";
-import { readAtMost } from "../input/read_at_most.ts";
+import { readAtMost } from "../../base/input/read_at_most.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
-import { reasonOf } from "../problem.ts";
-import { isInstance } from "../realm.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The reason a request was rejected. */

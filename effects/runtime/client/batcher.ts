@@ -8,10 +8,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { withAnySignal } from "../abortable.ts";
-import { type Cancel, type Clock, wait } from "../clock/clock.ts";
-import { groupBy } from "../group_by.ts";
-import { type Random, randomName } from "../random/random.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { type Cancel, type Clock, wait } from "../../base/clock/clock.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { type Random, randomName } from "../../base/random/random.ts";
 import { type ClientError, failureOf, type NodeRequest } from "./attempt.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type RetryingSender } from "./retrying_sender.ts";

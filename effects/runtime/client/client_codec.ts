@@ -2,12 +2,12 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { fromBase64, toBase64 } from "../bytes.ts";
+import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
 import type { Codec } from "../node/contract/state_machine.ts";
-import { reasonOf } from "../problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 
 /**
  * Serializes the values that clients and nodes exchange. A state machine's `codec` fits this type: keep it in a module

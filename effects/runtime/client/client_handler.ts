@@ -1,5 +1,5 @@
 // Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
-import { type Clock, systemClock } from "../clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { AccessRules } from "../http/access_policy.ts";
 import { Admission, LargeReplies } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
@@ -7,16 +7,16 @@ import { frontEnd } from "../http/front_end.ts";
 import { REQUEST_LIMITS, type RequestLimits } from "../http/limits.ts";
 import { loadToken } from "../http/token.ts";
 import type { TokenSource } from "../node/contract/monitor_options.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { watchedBy } from "../diagnosis/journal.ts";
-import type { Logger } from "../logging/logger.ts";
-import { orThrow } from "../problem.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { orThrow } from "../../base/problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { clientEndpoints, type ServedNode } from "./endpoints.ts";
 import { ACCEPTS_HEADER, LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
-import { ALLOW_LISTS, LOGGER_OPTION } from "../options/common_rows.ts";
-import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
-import { OPT_IN } from "../options/types.ts";
+import { ALLOW_LISTS, LOGGER_OPTION } from "../../base/options/common_rows.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { OPT_IN } from "../../base/options/types.ts";
 
 /** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {

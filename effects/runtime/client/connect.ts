@@ -5,24 +5,24 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { withAnySignal } from "../abortable.ts";
-import { after, type Clock, now, wait } from "../clock/clock.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
 import { bearer } from "../http/bearer.ts";
-import { errorLogger } from "../logging/writers.ts";
-import type { Logger } from "../logging/logger.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
 import { wrongOptions } from "../node/requests/requests.ts";
 import type { Codec } from "../node/contract/state_machine.ts";
-import { reasonOf } from "../problem.ts";
-import { type Random, systemRandom } from "../random/random.ts";
-import { isInstance } from "../realm.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { type Random, systemRandom } from "../../base/random/random.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { ClientError, Fetch } from "./attempt.ts";
 import { Batcher, type RequestKind } from "./batcher.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
-import { LOGGER_OPTION } from "../options/common_rows.ts";
-import { decodeOrThrow } from "../options/decode.ts";
+import { LOGGER_OPTION } from "../../base/options/common_rows.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {

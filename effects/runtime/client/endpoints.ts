@@ -29,7 +29,7 @@ import { both, enumParameter, type Parameters, parseQuery, positiveIntParameter 
 import type { ProposeError, RaftNode, RequestOptions } from "../node/contract/raft_node.ts";
 import type { Codec } from "../node/contract/state_machine.ts";
 import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_queue.ts";
-import { reasonOf } from "../problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";

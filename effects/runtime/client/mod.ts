@@ -23,8 +23,8 @@ export type { ClientCodec } from "./client_codec.ts";
 export type { ClientError, ClientRejected, ClientTimeout, ClientUnknown, WhyNotServed } from "./attempt.ts";
 export { type Client, type ClientOptions, connect } from "./connect.ts";
 export type { ClientWatchEvent } from "./client_watch.ts";
-export type { Cancel, Clock } from "../clock/clock.ts";
-export type { LogFields, Logger, LogLevel } from "../logging/logger.ts";
+export type { Cancel, Clock } from "../../base/clock/clock.ts";
+export type { LogFields, Logger, LogLevel } from "../../base/logging/logger.ts";
 export { jsonCodec } from "../node/contract/json_codec.ts";
 export type {
   AppliedCommand,
@@ -38,4 +38,4 @@ export type {
   WhyRejected,
 } from "../node/contract/raft_node.ts";
 export type { Codec } from "../node/contract/state_machine.ts";
-export type { Random } from "../random/random.ts";
+export type { Random } from "../../base/random/random.ts";

@@ -2,10 +2,10 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { withAnySignal } from "../abortable.ts";
-import { type Clock, wait } from "../clock/clock.ts";
-import { BadInput } from "../input/bad_input.ts";
-import type { Random } from "../random/random.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import type { Random } from "../../base/random/random.ts";
 import { type Attempt, attempt, type ClientError, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
 import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
 

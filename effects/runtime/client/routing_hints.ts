@@ -1,7 +1,7 @@
 // Response headers that give clients the HTTP addresses of the leader and the other members, and the
 // kinds of request that the node accepts.
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { MemberStatus, Status } from "../node/contract/raft_node.ts";
 
 export const LEADER_HEADER = "raftfold-leader";

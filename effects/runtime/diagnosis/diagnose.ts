@@ -3,7 +3,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Consequence, Finding } from "../findings/finding.ts";
-import { groupBy } from "../group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import type { Election, Evidence, TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted, splitLinks } from "./links.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";

@@ -7,11 +7,11 @@ import type { NodeId } from "../../../core/entry.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import type { Finding } from "../findings/finding.ts";
 import { nextSteps } from "../findings/next_steps.ts";
-import { isInstance } from "../realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { diagnoseReports, type NoReportReason, votersIn } from "./report_evidence.ts";
 import { decodeReport, isSameCluster, type NodeReport, removedIn } from "./node_report.ts";
-import { readAtMost } from "../input/read_at_most.ts";
-import { reasonOf } from "../problem.ts";
+import { readAtMost } from "../../base/input/read_at_most.ts";
+import { reasonOf } from "../../base/problem.ts";
 import type { Address } from "../storage/storage.ts";
 
 /** The network operations, replaceable in tests. */

@@ -3,14 +3,14 @@
 // Entries have monotonic times, so that a step of the wall clock neither prolongs nor ends them. They are converted to
 // dates when they are read.
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, dateOf } from "../clock/clock.ts";
-import { DateJumps } from "../clock/date_jumps.ts";
+import { type Clock, dateOf } from "../../base/clock/clock.ts";
+import { DateJumps } from "../../base/clock/date_jumps.ts";
 import { durationInWords } from "../findings/describe_finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
-import { contain } from "../logging/contain.ts";
-import type { Logger } from "../logging/logger.ts";
-import { counterOf, EventCounter, recurringIn } from "../logging/recurring.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { contain } from "../../base/logging/contain.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { counterOf, EventCounter, recurringIn } from "../../base/logging/recurring.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
 /** An entry ends when its observation has not repeated for this long. */

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { describeFault } from "../findings/describe_finding.ts";
 import { nextSteps } from "../findings/next_steps.ts";
-import type { LogFields, Logger } from "../logging/logger.ts";
+import type { LogFields, Logger } from "../../base/logging/logger.ts";
 import { localCause, type Observation } from "./observation.ts";
 
 /** The codes of the alerts that their components log, with more details. */

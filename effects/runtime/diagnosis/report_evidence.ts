@@ -1,7 +1,7 @@
 // Collects evidence from the reports of running nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause, Finding } from "../findings/finding.ts";
-import { groupBy } from "../group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { decodeRefusal } from "../transport/refusal.ts";
 import { diagnose } from "./diagnose.ts";
 import { type Evidence, fact, type TimedCause } from "./evidence.ts";

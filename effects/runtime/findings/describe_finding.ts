@@ -1,6 +1,6 @@
 // Formats findings: the symptom first, then the cause.
 import type { NodeId } from "../../../core/entry.ts";
-import { capital, nodesInWords } from "../words.ts";
+import { capital, nodesInWords } from "../../base/words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
 import { describeMove, quoteReason } from "./move_reasons.ts";
 

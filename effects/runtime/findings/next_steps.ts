@@ -1,7 +1,7 @@
 // Advises the operator on the problems that are still ongoing.
 import type { NodeId } from "../../../core/entry.ts";
 import { newestExpect } from "../../../core/forming/wanted_voters.ts";
-import { nodesInWords } from "../words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { nodesOf } from "./affected_nodes.ts";
 import { REPLAY_ADVICE, replicaAdvice } from "./difference_advice.ts";
 import type { AlertCode, Cause, Finding } from "./finding.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
-import { BadInput } from "../input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { listSegments, readSegments, recoverLog } from "../storage/log/recover_log.ts";
 import { readSegmentHeader } from "../storage/log/segment.ts";
 import { folderOf } from "./read_only.ts";

@@ -3,12 +3,12 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { BodyLine } from "./body_line.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
-import { readAtMost } from "../input/read_at_most.ts";
+import { readAtMost } from "../../base/input/read_at_most.ts";
 import { bytesReply, streamReply, textReply } from "./reply.ts";
 
 /** Responses up to this size are sent in one piece and do not count towards the limit. */

@@ -1,6 +1,6 @@
 // Slows writers down before the server has to refuse them. A body is copied several times on its way into the log, so when many
 // clients write, only a few large bodies are handled at once. The others wait in line, unread. The line itself refuses nothing.
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { RequestLimits } from "./limits.ts";
 

@@ -1,9 +1,9 @@
 // The error for a client server that cannot bind its address.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { BadInput } from "../input/bad_input.ts";
-import type { Logger } from "../logging/logger.ts";
-import { reasonOf } from "../problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { reasonOf } from "../../base/problem.ts";
 import type { Address } from "../storage/storage.ts";
 
 /** Returns the error on the left, and logs it if `logger` is given. */

@@ -1,5 +1,5 @@
 // Shares one timer among many deadlines. A timer per request would be a third of the cost of a small request.
-import type { Cancel, Clock } from "../clock/clock.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
 interface Deadline {
   readonly at: number;

@@ -3,8 +3,8 @@
 // `Deno.serve` cannot be used: once its graceful shutdown has begun, nothing closes a connection, so any stalled client
 // keeps the process alive. This module therefore drains a connection itself, and lets Deno only abort it.
 import { clearTimeout, setTimeout } from "node:timers"; // fake timers in a program's tests replace the global ones
-import { now } from "../clock/clock.ts";
-import { isInstance } from "../realm.ts";
+import { now } from "../../base/clock/clock.ts";
+import { isInstance } from "../../base/realm.ts";
 import { CLOSING, isStreamed, problemReply } from "./reply.ts";
 
 type ServeConnection = (

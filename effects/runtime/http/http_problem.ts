@@ -3,7 +3,7 @@
 // `executed` is `"no"` if the request had no effect and never will, and `"perhaps"` if the outcome is unknown.
 // Server-side failures also carry `node`, `at` and sometimes `index`, to locate them in logs and recordings.
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, dateOf } from "../clock/clock.ts";
+import { type Clock, dateOf } from "../../base/clock/clock.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 

@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { Duplex } from "node:stream";
-import { concatBytes } from "../bytes.ts";
+import { concatBytes } from "../../base/bytes.ts";
 import type { ConnectionOptions } from "./deno_connection.ts";
 import { answerNodeRequest, type Handler, MAX_HEADER_BYTES } from "./node_request.ts";
 import { CLOSING, problemReply } from "./reply.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
-import { keepAccepting } from "../platform/keep_accepting.ts";
+import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
 import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
 import { type LeanConnection, LeanServer } from "./lean_connection.ts";

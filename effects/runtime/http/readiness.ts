@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
-import { type Clock, wait } from "../clock/clock.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 
 type AnyNode = RaftNode<never, unknown, never, unknown>;

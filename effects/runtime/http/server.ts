@@ -1,11 +1,11 @@
 // Binds a `Request` to `Response` function to a port, in Deno, Node and Bun.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import type { Cancel, Clock } from "../clock/clock.ts";
-import type { Logger } from "../logging/logger.ts";
-import { limitRepeats } from "../logging/repeats.ts";
-import type { Problem } from "../problem.ts";
-import { isInstance } from "../realm.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { limitRepeats } from "../../base/logging/repeats.ts";
+import type { Problem } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Address } from "../storage/storage.ts";
 import { formatAddress, parseAddress } from "../transport/address.ts";
 import { cannotListen } from "./cannot_listen.ts";

@@ -1,8 +1,8 @@
 // The disk of a job's holder. Where no kernel lock excludes the other workers, one of them may take the directory from
 // a holder that has blocked. Two writers would corrupt the log, so each change first checks that this has not happened.
-import { type Disk, DiskError, type DiskFile } from "../disk/disk.ts";
-import { systemDisk } from "../disk/system_disk.ts";
-import { IS_UNLINKED, isUnlinked } from "../disk/unlinked.ts";
+import { type Disk, DiskError, type DiskFile } from "../../base/disk/disk.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
 
 /** A disk for `fileStorage(directory, { disk })`, whose paths all begin with `directory`. */
 export function heldDisk(directory: string, isDisplaced: () => boolean): Disk {

@@ -6,9 +6,9 @@
 // not. It also has to work while no node runs, as when the holder waits for its cluster.
 import * as O from "fp-ts/lib/Option.js";
 import type { Standing } from "../../../core/leadership/holder.ts";
-import type { Cancel, Clock } from "../clock/clock.ts";
-import type { HeldLock } from "../platform/lock_file.ts";
-import { holdSpareFiles } from "../platform/spare_files.ts";
+import type { Cancel, Clock } from "../../base/clock/clock.ts";
+import type { HeldLock } from "../../base/platform/lock_file.ts";
+import { holdSpareFiles } from "../../base/platform/spare_files.ts";
 import type { HolderNote } from "./holder_note.ts";
 import { type HolderSocket, needsSocket, openHolderSocket } from "./holder_socket.ts";
 import { fileId } from "./lock_poller.ts";

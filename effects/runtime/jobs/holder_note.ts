@@ -14,12 +14,12 @@ import {
   standingOf,
   type Successor,
 } from "../../../core/leadership/holder.ts";
-import type { Clock } from "../clock/clock.ts";
-import { spaceLimitOf } from "../input/no_space.ts";
-import { descriptorsOf, inspect, type KernelLock, usesFallbackLock } from "../platform/lock_file.ts";
-import { mayRead, maySignal } from "../platform/permissions.ts";
-import { withoutWaitingForFiles, withSpareFiles } from "../platform/spare_files.ts";
-import { randomName, systemRandom } from "../random/random.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import { spaceLimitOf } from "../../base/input/no_space.ts";
+import { descriptorsOf, inspect, type KernelLock, usesFallbackLock } from "../../base/platform/lock_file.ts";
+import { mayRead, maySignal } from "../../base/platform/permissions.ts";
+import { withoutWaitingForFiles, withSpareFiles } from "../../base/platform/spare_files.ts";
+import { randomName, systemRandom } from "../../base/random/random.ts";
 
 const NOTE = t.intersection([
   t.type({ pid: t.number, pidNamespace: t.string, kinds: t.readonlyArray(t.string) }),

@@ -10,10 +10,10 @@ import net from "node:net";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import type { RivalSocket, SocketId } from "../../../core/leadership/holder.ts";
-import { inspect, usesFallbackLock } from "../platform/lock_file.ts";
-import { mayRead, mayUseSocket } from "../platform/permissions.ts";
-import { isConnectShortage } from "../platform/shortage.ts";
-import { randomName, systemRandom } from "../random/random.ts";
+import { inspect, usesFallbackLock } from "../../base/platform/lock_file.ts";
+import { mayRead, mayUseSocket } from "../../base/platform/permissions.ts";
+import { isConnectShortage } from "../../base/platform/shortage.ts";
+import { randomName, systemRandom } from "../../base/random/random.ts";
 import { fileId } from "./lock_poller.ts";
 
 /** No name is used twice, so a socket that has refused a connection never listens again. */

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
-import { mayRead } from "../platform/permissions.ts";
+import { mayRead } from "../../base/platform/permissions.ts";
 import type { LeaderJob } from "../replicate/run_on_leader.ts";
 import type { JobSettings } from "./start_job_options.ts";
 

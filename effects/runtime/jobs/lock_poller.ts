@@ -4,9 +4,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
-import { type Clock, wait } from "../clock/clock.ts";
-import { descriptorsOf } from "../platform/lock_file.ts";
-import { systemRandom } from "../random/random.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { descriptorsOf } from "../../base/platform/lock_file.ts";
+import { systemRandom } from "../../base/random/random.ts";
 
 const IS_LINUX = process.platform === "linux";
 const IS_ATTEMPT_COSTLY = IS_LINUX && !("Deno" in globalThis);

@@ -59,14 +59,20 @@
 // - A worker has lacked `flock`, and the standby can neither see the holder's process nor use its socket.
 import * as O from "fp-ts/lib/Option.js";
 import { hasLiveRival } from "../../../core/leadership/holder.ts";
-import { type Clock, wait } from "../clock/clock.ts";
-import { DiskError } from "../disk/disk.ts";
-import { diskError } from "../disk/system_disk.ts";
-import type { Logger } from "../logging/logger.ts";
-import { errorLogger } from "../logging/writers.ts";
-import { acquireLock, type HeldLock, type LockProbe, openLockProbe, usesFallbackLock } from "../platform/lock_file.ts";
-import { isShortage } from "../platform/shortage.ts";
-import { withoutWaitingForFiles } from "../platform/spare_files.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { DiskError } from "../../base/disk/disk.ts";
+import { diskError } from "../../base/disk/system_disk.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
+import {
+  acquireLock,
+  type HeldLock,
+  type LockProbe,
+  openLockProbe,
+  usesFallbackLock,
+} from "../../base/platform/lock_file.ts";
+import { isShortage } from "../../base/platform/shortage.ts";
+import { withoutWaitingForFiles } from "../../base/platform/spare_files.ts";
 import { createDirectory } from "../replicate/own_directory.ts";
 import { CHECK_MS, Hold } from "./hold.ts";
 import { HolderNote } from "./holder_note.ts";

@@ -1,15 +1,15 @@
 // A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
 // directory, and runs the member of `runOnLeader` there.
 import process from "node:process";
-import { withAnySignal } from "../abortable.ts";
-import { systemClock, wait } from "../clock/clock.ts";
-import type { Disk } from "../disk/disk.ts";
-import { limitRepeats } from "../logging/repeats.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { systemClock, wait } from "../../base/clock/clock.ts";
+import type { Disk } from "../../base/disk/disk.ts";
+import { limitRepeats } from "../../base/logging/repeats.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
-import { isShortage } from "../platform/shortage.ts";
-import { threadState } from "../platform/thread_state.ts";
-import { reasonOf } from "../problem.ts";
+import { isShortage } from "../../base/platform/shortage.ts";
+import { threadState } from "../../base/platform/thread_state.ts";
+import { reasonOf } from "../../base/problem.ts";
 import { LatestRun } from "../replicate/job.ts";
 import type { ClusterMember, Start } from "../replicate/member.ts";
 import { invalidSetting } from "../replicate/member_options.ts";

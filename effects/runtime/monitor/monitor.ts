@@ -4,15 +4,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Clock, systemClock } from "../clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { expiryAlarm } from "../diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../http/client_security.ts";
 import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
-import type { Logger } from "../logging/logger.ts";
-import { countingLogger } from "../logging/recurring.ts";
-import { errorLogger } from "../logging/writers.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { countingLogger } from "../../base/logging/recurring.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
@@ -24,8 +24,8 @@ import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";
 import { ProcessPort } from "./while_waiting.ts";
-import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
-import { ALLOW_LISTS } from "../options/common_rows.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { ALLOW_LISTS } from "../../base/options/common_rows.ts";
 
 export type MonitorSettings = Pick<
   NodeSettings<never, never, never, never>,

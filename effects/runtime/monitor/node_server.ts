@@ -2,7 +2,7 @@
 // metrics.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { watchedBy } from "../diagnosis/journal.ts";
 import type { AccessRules } from "../http/access_policy.ts";
 import { Admission, LargeReplies } from "../http/admission.ts";
@@ -11,8 +11,8 @@ import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
 import type { RequestLimits } from "../http/limits.ts";
 import { readinessCheck } from "../http/readiness.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
-import type { Logger } from "../logging/logger.ts";
-import { errorLogger } from "../logging/writers.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import type { StopReason } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import { Histogram, type Metric } from "../telemetry/metric.ts";

@@ -14,13 +14,13 @@ import { type HttpProblem, problem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { jsonReply, textReply } from "../http/reply.ts";
 import type { MemberStatus, StopReason } from "../node/contract/raft_node.ts";
-import { volumeSpace } from "../disk/volume.ts";
+import { volumeSpace } from "../../base/disk/volume.ts";
 import type { ClusterStatus } from "../status/cluster_status.ts";
 import { statusPage } from "../status/page.ts";
 import { summarize } from "../status/summarize.ts";
 import { METRICS_CONTENT_TYPE, metricsText } from "../telemetry/metric.ts";
 import { formatAddress, isLoopback, parseAddress } from "../transport/address.ts";
-import { VERSION } from "../version.ts";
+import { VERSION } from "../../base/version.ts";
 import { fetchTrusting, type ServerCertificate } from "../http/server_certificate.ts";
 import type { NodeCall, NodeService } from "./service.ts";
 

@@ -2,12 +2,12 @@
 // dead one, and can show what it waits for.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { ClientSecurity } from "../http/client_security.ts";
 import { type HttpServer, serveHttp } from "../http/server.ts";
 import { isAuthorized, rightsOf } from "../http/token.ts";
-import type { Logger } from "../logging/logger.ts";
-import type { Problem } from "../problem.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import type { Problem } from "../../base/problem.ts";
 import { signInPage, waitingPage } from "../status/page.ts";
 import type { Address } from "../storage/storage.ts";
 import { parseAddress } from "../transport/address.ts";

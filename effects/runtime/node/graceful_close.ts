@@ -1,6 +1,6 @@
 // The order of a graceful close, which `close` and `closeOnSignal` both follow.
 import * as O from "fp-ts/lib/Option.js";
-import { wait } from "../clock/clock.ts";
+import { wait } from "../../base/clock/clock.ts";
 import type { RunningNode } from "./node.ts";
 
 /** What a program's member must finish while its node still serves. */

@@ -9,7 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
 import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
-import { dateOf } from "../clock/clock.ts";
+import { dateOf } from "../../base/clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
 import {

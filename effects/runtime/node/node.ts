@@ -22,7 +22,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox, Rejected, RoleChanged } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { step } from "../../../core/step.ts";
-import { instantOf } from "../clock/clock.ts";
+import { instantOf } from "../../base/clock/clock.ts";
 import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
 import { isStateOutdated } from "../storage/outdated_state.ts";
@@ -76,7 +76,7 @@ import { PauseDetector, Ticker } from "./state/ticker.ts";
 import { ClusterClock, ExpiryBarrier, Stamping } from "./requests/time.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
 import { Writes } from "./requests/writes.ts";
-import { bindContext } from "../async_context.ts";
+import { bindContext } from "../../base/async_context.ts";
 
 /** A node whose storage is open and whose state machine is recovered. */
 export interface RecoveredNode<Command, Reply, Query, Answer> {

@@ -4,7 +4,7 @@
 // needs several, and times out during the next block, so no process could join or reconnect. Even the answer to the
 // heartbeat that renews the lease may arrive just after the commit.
 import { respiteMs } from "../../../core/blocking.ts";
-import { wait } from "../clock/clock.ts";
+import { wait } from "../../base/clock/clock.ts";
 import type { NodeForming } from "./forming/node_forming.ts";
 import type { RequestOptions } from "./contract/raft_node.ts";
 import type { NodeContext } from "./state/engine.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { contain } from "../logging/contain.ts";
+import { contain } from "../../base/logging/contain.ts";
 import { TIE_BREAKER_APP_VERSION } from "./state/cluster_record.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK } from "./contract/disk_reserve.ts";
 import { HAS_LOST_MAJORITY } from "./contract/leaderless.ts";

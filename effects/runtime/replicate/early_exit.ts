@@ -1,7 +1,7 @@
 // Reports a process that exits before its members have closed, as frameworks do on SIGTERM.
 import process from "node:process";
-import type { Logger } from "../logging/logger.ts";
-import { threadState } from "../platform/thread_state.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { threadState } from "../../base/platform/thread_state.ts";
 
 const EARLY_EXIT = "The process is exiting before `close` has finished. Its job is cut short, and an ephemeral " +
   "member remains as a dead voter, which can cost the cluster its majority.";

@@ -7,7 +7,7 @@
 // of N and the term.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { type Clock, wait } from "../clock/clock.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
 import { MAX_COUNTED_TERM } from "../node/forming/sole_member.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";

@@ -2,7 +2,7 @@
 //
 // Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
 // the same in every process.
-import type { TimeSlice } from "../clock/clock.ts";
+import type { TimeSlice } from "../../base/clock/clock.ts";
 import { NotJson, patchBetween } from "./json_diff.ts";
 import { type Container, hasNoPrototype, isContainer, keysOf, mapObject, type Patch, Patcher } from "./json_patch.ts";
 

@@ -3,14 +3,14 @@
 import * as O from "fp-ts/lib/Option.js";
 import { readdirSync, realpathSync } from "node:fs";
 import { logDirectory } from "../backup/restored_directory.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { adaptStorage } from "../node/contract/later_members.ts";
-import { mayRead } from "../platform/permissions.ts";
+import { mayRead } from "../../base/platform/permissions.ts";
 import type { Storage } from "../storage/storage.ts";
 import { defaultDirectory, type DiscoveringMemberOptions, type MemberOptions, membersById } from "./member_options.ts";
 import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
-import { CALLBACK } from "../options/common_rows.ts";
-import type { OptionTable } from "../options/decode.ts";
+import { CALLBACK } from "../../base/options/common_rows.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
 
 type AnyOptions = MemberOptions | DiscoveringMemberOptions;
 

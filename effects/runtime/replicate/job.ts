@@ -2,11 +2,11 @@
 // `core/leadership/claim.ts` decides whether the job moves to another process.
 import * as E from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
-import { withAnySignal } from "../abortable.ts";
-import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { causeChain, errorFields } from "../logging/error_fields.ts";
-import type { LogFields, Logger } from "../logging/logger.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { causeChain, errorFields } from "../../base/logging/error_fields.ts";
+import type { LogFields, Logger } from "../../base/logging/logger.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { JobStatus } from "../node/contract/job_status.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";

@@ -1,6 +1,6 @@
 // Computes the patch between two values, and checks in the same pass that the new one is JSON.
 import { supports } from "../node/state/cluster_record.ts";
-import { Problem } from "../problem.ts";
+import { Problem } from "../../base/problem.ts";
 import {
   ARRAY,
   BARE,

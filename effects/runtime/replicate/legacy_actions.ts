@@ -1,7 +1,7 @@
 // The protocol of `replicate` before cluster version 4: the log holds actions, and every replica runs the reducer. A
 // store writes it while a member runs raftfold 0.2.0, and replays it from the logs of that release.
 import * as E from "fp-ts/lib/Either.js";
-import type { Logger } from "../logging/logger.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import { type Outcome, type Request, type RetryContext, StoreError, withRetries } from "./store_request.ts";
 

@@ -2,12 +2,12 @@
 // shuts it down.
 import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
-import { systemClock } from "../clock/clock.ts";
-import type { Disk } from "../disk/disk.ts";
-import { errorLogger } from "../logging/writers.ts";
-import { logFailureOnce } from "../logging/contain.ts";
-import type { Logger } from "../logging/logger.ts";
-import { limitRepeats } from "../logging/repeats.ts";
+import { systemClock } from "../../base/clock/clock.ts";
+import type { Disk } from "../../base/disk/disk.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
+import { logFailureOnce } from "../../base/logging/contain.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { limitRepeats } from "../../base/logging/repeats.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { PendingWork } from "../node/graceful_close.ts";
@@ -18,7 +18,7 @@ import { moveAside, startUntilPlaced } from "../node/forming/start_over.ts";
 import type { StateReader } from "../node/peers/record_updates.ts";
 import { loadMonitor, startDecodedNode } from "../start_node.ts";
 import type { StateMachine } from "../node/contract/state_machine.ts";
-import { Problem } from "../problem.ts";
+import { Problem } from "../../base/problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import type { Storage } from "../storage/storage.ts";
 import { tcpTransport } from "../transport/tcp/tcp_transport.ts";

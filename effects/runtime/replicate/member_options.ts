@@ -5,7 +5,7 @@ import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { INVALID_STORAGE, type NodeSettings } from "../node/contract/settings.ts";
-import { isInstance } from "../realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { mayWait } from "../start_node.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { isResettable } from "../storage/set_aside.ts";

@@ -1,9 +1,9 @@
 // Converts a store's state to the shape of this release, and reports a release that cannot.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type Clock, wait } from "../clock/clock.ts";
-import { summarizeError } from "../logging/error_fields.ts";
-import { reasonOf } from "../problem.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { summarizeError } from "../../base/logging/error_fields.ts";
+import { reasonOf } from "../../base/problem.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import { reducerError, RETRY_DELAY_MS, StoreError } from "./store_request.ts";
 

@@ -1,7 +1,7 @@
 // Creates a data directory that lies in a project's working tree, so that Git does not stage it.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
-import { systemDisk } from "../disk/system_disk.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
 import type { Storage } from "../storage/storage.ts";
 
 export function createDirectory(directory: string): void {

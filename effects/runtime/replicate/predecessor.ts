@@ -3,9 +3,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
-import { systemClock, wait } from "../clock/clock.ts";
+import { systemClock, wait } from "../../base/clock/clock.ts";
 import { adaptStorage } from "../node/contract/later_members.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { mayWait } from "../start_node.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Transport } from "../transport/transport.ts";

@@ -1,19 +1,19 @@
 // Keeps a program's handle valid when its process starts over: it has left a premature cluster, lost its data, or was
 // removed as an ephemeral member. The member is closed, which ends its job, and a new one is started, which joins.
-import { withAnySignal } from "../abortable.ts";
-import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { withAnySignal } from "../../base/abortable.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { extendTimeout } from "../node/state/engine.ts";
-import { reasonOf } from "../problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 import { expectClose } from "./early_exit.ts";
 import { type ClusterMember, MONITORS, type Start } from "./member.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { SignalWatch } from "./signals.ts";
 import { StoreError, type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
-import { CALLBACK } from "../options/common_rows.ts";
-import { plainOptions } from "../options/decode.ts";
+import { CALLBACK } from "../../base/options/common_rows.ts";
+import { plainOptions } from "../../base/options/decode.ts";
 
 type Starter<Handle> = (start: Start) => Promise<Handle>;
 

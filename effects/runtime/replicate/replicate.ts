@@ -1,9 +1,9 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { JOB_PRIORITY_BONUS } from "../../../core/priority.ts";
-import { errorLogger } from "../logging/writers.ts";
+import { errorLogger } from "../../base/logging/writers.ts";
 import type { LeaseOptions } from "../node/contract/settings.ts";
-import { attemptNow } from "../problem.ts";
+import { attemptNow } from "../../base/problem.ts";
 import { storeOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
@@ -14,7 +14,7 @@ import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import type { Shown } from "./store_view.ts";
 import { ENTRIES_PER_SNAPSHOT } from "./store_machine.ts";
 import type { StoreRequestOptions } from "./store_request.ts";
-import { bindContext } from "../async_context.ts";
+import { bindContext } from "../../base/async_context.ts";
 
 /**
  * State that several processes share. Every process can dispatch and read. States are deeply frozen.

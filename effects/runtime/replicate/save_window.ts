@@ -4,7 +4,7 @@
 // if it could not be saved. Saving needs no lease: an entry of this term either precedes those of every later leader, or
 // never commits. The window therefore closes at once with the leadership, before a proposal could be forwarded to a
 // successor, but stays open for one step after such a lapse. The next run in this process waits for that.
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 
 /** How long the step may take after the lapse. A run that ends by a rejection must do so before it counts as stuck. */
 const MAX_LAST_STEP_MS = 3_000;

@@ -1,8 +1,8 @@
 // Implements `closeOnSignal`: SIGINT and SIGTERM close a member, or cancel its start.
 import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
-import { type Clock, systemClock, wait } from "../clock/clock.ts";
-import { threadState } from "../platform/thread_state.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { threadState } from "../../base/platform/thread_state.ts";
 import { reportEarlyExit } from "./early_exit.ts";
 
 /** The signals, and the exit code that a shell reports for each. */

@@ -10,16 +10,16 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { createHash } from "node:crypto";
-import { type Cancel, type Clock, systemClock, wait } from "../clock/clock.ts";
-import { errorFields } from "../logging/error_fields.ts";
-import type { Logger } from "../logging/logger.ts";
-import { counterOf } from "../logging/recurring.ts";
+import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { errorFields } from "../../base/logging/error_fields.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import { counterOf } from "../../base/logging/recurring.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import type { MemberStatus, ProposalRejected, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
 import { requestLimitsOf } from "../node/contract/settings.ts";
-import { reasonOf } from "../problem.ts";
-import { randomName, systemRandom } from "../random/random.ts";
-import { isInstance } from "../realm.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { randomName, systemRandom } from "../../base/random/random.ts";
+import { isInstance } from "../../base/realm.ts";
 import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
 import { copyOf, NotJson, sizeOf } from "./frozen_json.ts";
 import type { Patch } from "./json_patch.ts";
@@ -46,7 +46,7 @@ import {
 } from "./store_request.ts";
 import { type Shown, StoreView } from "./store_view.ts";
 import { Turns } from "./turns.ts";
-import { bindContext, CallerContext, inCallerContexts } from "../async_context.ts";
+import { bindContext, CallerContext, inCallerContexts } from "../../base/async_context.ts";
 
 /**
  * Options of `replicate`.

@@ -13,7 +13,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { type Clock, TimeSlice } from "../clock/clock.ts";
+import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { jsonCodec } from "../node/contract/json_codec.ts";
 import type { RaftNode, Status } from "../node/contract/raft_node.ts";

@@ -4,14 +4,14 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
-import { type Clock, wait } from "../clock/clock.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/contract/raft_node.ts";
-import { Problem, reasonOf, recognizeAcrossCopies } from "../problem.ts";
-import { isInstance } from "../realm.ts";
-import { nodesInWords } from "../words.ts";
+import { Problem, reasonOf, recognizeAcrossCopies } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { NotJson } from "./frozen_json.ts";
-import type { CallerContext } from "../async_context.ts";
+import type { CallerContext } from "../../base/async_context.ts";
 
 /**
  * A failed `dispatch` or `read`. If the reducer threw, `cause` is its exception.

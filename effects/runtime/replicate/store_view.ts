@@ -3,9 +3,9 @@
 // A restart needs care in both directions. A process that resumes its log must tell its subscribers where it stands. A
 // process that starts over with an empty log must not show its program the history again.
 import * as E from "fp-ts/lib/Either.js";
-import { type Clock, wait } from "../clock/clock.ts";
-import { errorFields } from "../logging/error_fields.ts";
-import type { Logger } from "../logging/logger.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { errorFields } from "../../base/logging/error_fields.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { Migration } from "./migration.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import { RETRY_DELAY_MS } from "./store_request.ts";

@@ -5,7 +5,7 @@
 // them and the leadership on (`core/leadership/claim.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Clock, systemClock } from "../clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
 import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";

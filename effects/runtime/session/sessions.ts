@@ -5,7 +5,7 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { isInstance } from "../realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";

@@ -1,7 +1,7 @@
 // Decides from the members' views whether the cluster can serve, and how many more failures it tolerates.
 import { MARKS, roomAbove } from "../../../core/disk/reserve.ts";
 import type { CollectedReports } from "../diagnosis/fetch_reports.ts";
-import { nodesInWords } from "../words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import type { MemberOverview } from "./cluster_status.ts";
 import { hears, memberIn, type NodeView } from "./node_view.ts";
 import { spareAmong, toleratedFailures } from "./tolerance.ts";

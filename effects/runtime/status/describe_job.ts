@@ -7,7 +7,7 @@ import {
   PROCESS_LOST,
   RECENT_MINUTES,
 } from "../node/contract/job_status.ts";
-import { nodesInWords } from "../words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import type { ClusterStatus } from "./cluster_status.ts";
 
 /** The sentence that a headline begins with, or undefined unless the job is in trouble. */

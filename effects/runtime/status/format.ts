@@ -1,8 +1,8 @@
 // The wording of the cluster overview, shared by the terminal and the page.
 import { durationInWords } from "../findings/describe_finding.ts";
-import { escapeControls } from "../logging/writers.ts";
+import { escapeControls } from "../../base/logging/writers.ts";
 import { NO_ADDRESS } from "../transport/no_peers.ts";
-import { capital } from "../words.ts";
+import { capital } from "../../base/words.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { describeJob, jobAlarm } from "./describe_job.ts";
 

@@ -11,7 +11,7 @@ import { describeFinding } from "../findings/describe_finding.ts";
 import type { Finding } from "../findings/finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
 import { supports } from "../node/state/cluster_record.ts";
-import { nodesInWords } from "../words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { blockedVoters, type ClusterView, failureTolerance, isQuorumUp, whyUnavailable } from "./availability.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { adviseOnJob, jobAlarm } from "./describe_job.ts";

@@ -1,8 +1,8 @@
 // File-backed storage for the Raft log and snapshots.
 import * as O from "fp-ts/lib/Option.js";
-import { type Clock, systemClock } from "../clock/clock.ts";
-import { systemDisk } from "../disk/system_disk.ts";
-import type { Disk } from "../disk/disk.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import type { Disk } from "../../base/disk/disk.ts";
 import { method, withoutCollisions } from "../own_fields.ts";
 import { Folder } from "./folder.ts";
 import { LOCK, openFolder } from "./open_folder.ts";

@@ -1,8 +1,8 @@
 // File operations relative to a storage's data directory.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { contentOf } from "../disk/content_of.ts";
-import { type Disk, type DiskFile, type DiskSpace, vacate } from "../disk/disk.ts";
+import { contentOf } from "../../base/disk/content_of.ts";
+import { type Disk, type DiskFile, type DiskSpace, vacate } from "../../base/disk/disk.ts";
 
 export class Folder {
   readonly #disk: Disk;

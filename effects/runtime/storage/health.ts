@@ -1,5 +1,5 @@
 // Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
-import { DiskError, NoSpaceError } from "../disk/disk.ts";
+import { DiskError, NoSpaceError } from "../../base/disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 
 /** The failure state shared by all parts of one storage. */

@@ -1,5 +1,5 @@
 // In-memory storage for application tests.
-import { memoryDisk } from "../disk/memory_disk.ts";
+import { memoryDisk } from "../../base/disk/memory_disk.ts";
 import { fileStorage } from "./file_storage.ts";
 import type { Storage } from "./storage.ts";
 

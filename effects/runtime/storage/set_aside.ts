@@ -6,8 +6,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
-import { contentOf } from "../disk/content_of.ts";
-import { Problem } from "../problem.ts";
+import { contentOf } from "../../base/disk/content_of.ts";
+import { Problem } from "../../base/problem.ts";
 import type { Folder } from "./folder.ts";
 import { damaged } from "./health.ts";
 import { segmentKind } from "./log/list_segments.ts";

@@ -5,8 +5,8 @@ import type { Bytes, Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { DiskSpace } from "../disk/disk.ts";
-import { Problem, recognizeAcrossCopies } from "../problem.ts";
+import type { DiskSpace } from "../../base/disk/disk.ts";
+import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 
 /** The random id of a data directory, as 16 hexadecimal digits. It changes when a node's directory is recreated. */
 export type Incarnation = string;

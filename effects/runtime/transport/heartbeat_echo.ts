@@ -5,7 +5,7 @@
 // receiver therefore delivers the sender's last heartbeat again. To Raft this is a duplicate, which is always safe, and
 // it needs nothing from the sender.
 import type { PeerMessage } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 
 /** The minimum time between a delivery and an echo. On a fast link, every message arrives sooner. */
 const ECHO_MS = 50;

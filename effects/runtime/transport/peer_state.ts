@@ -1,6 +1,6 @@
 // What every transport keeps for each peer: counters, reachability, and the order of its snapshot transfers.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { PeerCounters } from "./transport.ts";
 
 /** Message counts for one peer. */

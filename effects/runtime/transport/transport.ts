@@ -3,9 +3,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
-import type { Logger } from "../logging/logger.ts";
-import type { Random } from "../random/random.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import type { Logger } from "../../base/logging/logger.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { Address, Incarnation, SnapshotFile, SnapshotReceiver } from "../storage/storage.ts";
 
 /** The local node's identity, and the services that it provides to its transport. */

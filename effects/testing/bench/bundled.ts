@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { bundle } from "../../replay/viewer/bundle.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { isBundled } from "../processes/self_command.ts";
 
 /** More inlining, and a large young generation that is collected on one thread. */

@@ -1,6 +1,6 @@
 // A load generator for any key-value cluster. Each client has one request in flight.
-import { systemClock, wait } from "../../runtime/clock/clock.ts";
-import { seededRandom } from "../../runtime/random/random.ts";
+import { systemClock, wait } from "../../base/clock/clock.ts";
+import { seededRandom } from "../../base/random/random.ts";
 
 /** A running cluster under test. */
 export interface Target {

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { systemClock } from "../../runtime/clock/clock.ts";
+import { systemClock } from "../../base/clock/clock.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { RespClient } from "../processes/resp_client.ts";
 

@@ -2,10 +2,10 @@
 // the bytes that a write allocates, which unlike its CPU time does not depend on the machine or its load.
 import * as E from "fp-ts/lib/Either.js";
 import { getHeapStatistics } from "node:v8";
-import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { startNode } from "../../runtime/start_node.ts";
-import { Problem } from "../../runtime/problem.ts";
-import { seededRandom } from "../../runtime/random/random.ts";
+import { Problem } from "../../base/problem.ts";
+import { seededRandom } from "../../base/random/random.ts";
 import { memoryStorage } from "../../runtime/storage/memory_storage.ts";
 import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
 import { mapMachine } from "./library_target.ts";

@@ -2,8 +2,8 @@
 import http2 from "node:http2";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { systemClock } from "../../runtime/clock/clock.ts";
-import { Problem } from "../../runtime/problem.ts";
+import { systemClock } from "../../base/clock/clock.ts";
+import { Problem } from "../../base/problem.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { NodeProcess } from "../processes/node_process.ts";
 import { reserveAddresses } from "../processes/ports.ts";

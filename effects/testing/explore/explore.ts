@@ -6,14 +6,14 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
 import { fileRecorder } from "../../replay/recording/file_recorder.ts";
-import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import type { Disk } from "../../runtime/disk/disk.ts";
-import { seededRandom } from "../../runtime/random/random.ts";
+import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
+import type { Disk } from "../../base/disk/disk.ts";
+import { seededRandom } from "../../base/random/random.ts";
 import type { App } from "../sim/app.ts";
 import { type Bounds, type Limits, limitsOf } from "./bounds.ts";
 import type { Exploration, ExploreOptions, Trace } from "./exploration.ts";
 import { Search } from "./search.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { recognizeAcrossCopies } from "../../base/problem.ts";
 
 /** The invariant that the `app` option adds. */
 const SAME_REPLIES_INVARIANT = "Every node gives the same replies";

@@ -10,7 +10,7 @@ import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../host/pure_host.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 /** The initial configuration: voters 1 to `nodes`. */
 export function initialConfiguration(nodes: number): ConfigurationIds {

@@ -22,7 +22,7 @@ import { isPromised } from "../../../core/lease.ts";
 import type { Leader, Node } from "../../../core/node.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import type { Host } from "../../host/pure_host.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
 import { Fingerprints } from "./tables.ts";

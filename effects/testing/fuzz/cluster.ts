@@ -3,9 +3,9 @@
 // Each timer runs the code of one node, and the clock drains all microtasks before the next one. So whatever happens
 // between two timers is one step of that node, even in async code.
 import { entryOf } from "../../replay/common/entry_of.ts";
-import type { Cancel } from "../../runtime/clock/clock.ts";
-import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import type { Cancel } from "../../base/clock/clock.ts";
+import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
+import { isInstance } from "../../base/realm.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { catchRejections, replaceGlobals } from "./globals.ts";
 import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";

@@ -1,6 +1,6 @@
 // Shrinks a failed run, and writes its report.
 import { partsOf } from "../../replay/edit/minimize.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Cluster } from "./cluster.ts";
 import { Hang } from "./host.ts";
 import { readable, storyOf } from "./readable.ts";

@@ -1,7 +1,7 @@
 // Tests any Raft implementation: measures its pace, runs the seeds, and shrinks the first failure.
 import { requireInteger } from "../../replay/cluster/state.ts";
 import { many } from "../../replay/common/describe.ts";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
 import type { RunSettings } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";

@@ -1,7 +1,7 @@
 // Decides whether, when and how often each message arrives.
 import { entryOf } from "../../replay/common/entry_of.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Clock } from "../../base/clock/clock.ts";
+import type { Random } from "../../base/random/random.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import type { NetworkFault, NodeFault } from "./schedule.ts";
 

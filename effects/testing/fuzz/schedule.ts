@@ -1,6 +1,6 @@
 // The proposals and faults of one seed. Times count election timeouts, so a schedule fits any implementation.
 import { many } from "../../replay/common/describe.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { randomStream } from "../trials/random_stream.ts";
 
 export const FUZZ_FAULTS = ["loss", "duplicates", "delays", "partitions", "restarts", "snapshots"] as const;

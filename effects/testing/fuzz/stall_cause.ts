@@ -7,8 +7,8 @@ import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.
 import type { FoundHint } from "../../replay/message_log/check/hints/hint_facts.ts";
 import { HANDLER_HINTS, hintOf } from "../../replay/message_log/check/hints/kinds.ts";
 import type { Hint } from "../../replay/message_log/events/log_event.ts";
-import { groupBy } from "../../runtime/group_by.ts";
-import { nodesInWords } from "../../runtime/words.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { nodesInWords } from "../../base/words.ts";
 import type { Cluster } from "./cluster.ts";
 import { mistakeOfStall, reasonForHost } from "./host_cause.ts";
 import { ObservedRun } from "./observed_run.ts";

@@ -5,7 +5,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { entryOf } from "../../replay/common/entry_of.ts";
 import { COMMAND, describeFact, type FactKind } from "../../replay/message_log/formats/test_output/driven_run.ts";
 import { formatOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { MessageReader } from "./messages.ts";
 import { isDistinctive, jsonOfPart, type Part, partsIn } from "./own_messages.ts";
 

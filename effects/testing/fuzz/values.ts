@@ -1,5 +1,5 @@
 // Copies and prints the values of an implementation, whose types are unknown.
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 
 /** TypeScript does not declare these functions yet, and older runtimes lack them. */
 const { isRawJSON, rawJSON } = JSON as { isRawJSON?(value: unknown): boolean; rawJSON?(text: string): unknown };

@@ -3,7 +3,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { OperationInfo } from "./client_operation.ts";
 import { nanoseconds, OperationLog } from "./operation_log.ts";
 import type { Operation, OperationName, OperationOutcome, OperationRequest } from "./operation.ts";

@@ -1,6 +1,6 @@
 // Checks linearizability (Herlihy and Wing): every operation must appear to take effect at one instant between its call
 // and its return.
-import { groupBy } from "../../runtime/group_by.ts";
+import { groupBy } from "../../base/group_by.ts";
 import { type Counterexample, findCounterexample } from "./counterexample.ts";
 import type { Operation } from "./operation.ts";
 import { search } from "./search.ts";

@@ -1,5 +1,5 @@
 // Records client operations as they are invoked and completed.
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ClientOperation, ObservedAnswer, Read, ReceivedReply, Write, WriteMode } from "./client_operation.ts";
 

@@ -2,10 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { wait } from "../../runtime/clock/clock.ts";
+import { wait } from "../../base/clock/clock.ts";
 import type { MemberStatus } from "../../runtime/node/contract/raft_node.ts";
-import { Problem } from "../../runtime/problem.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import { Problem } from "../../base/problem.ts";
+import type { Random } from "../../base/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { KvClient } from "../trials/kv_client.ts";

@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { cpSync, renameSync, rmSync } from "node:fs";
-import { orThrow, Problem } from "../../runtime/problem.ts";
+import { orThrow, Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";

@@ -1,7 +1,7 @@
 // Runs one incident on a cluster of recording processes.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../runtime/input/bad_input.ts";
-import { attempt, type Problem } from "../../runtime/problem.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
 import { selfCommand } from "../processes/self_command.ts";

@@ -5,7 +5,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type IdentifySender, ProxiedNetwork } from "./proxy.ts";
 import { NodeProcess, type ReadyLine } from "./node_process.ts";

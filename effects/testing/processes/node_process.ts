@@ -1,7 +1,7 @@
 // A node in a child process that can be stopped, paused and killed.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import { isInstance } from "../../runtime/realm.ts";
+import { isInstance } from "../../base/realm.ts";
 import { TextLineStream } from "./lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */

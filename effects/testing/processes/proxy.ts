@@ -4,7 +4,7 @@
 // read from the first frame of each connection, so each direction of a link can have its own faults.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { readPacket } from "../../runtime/transport/tcp/packet.ts";
 import { decode, frameAt } from "../../runtime/wire/mod.ts";

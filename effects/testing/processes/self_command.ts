@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { BadInput } from "../../runtime/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 
 /** Whether a bundler has merged this module into another file. */
 export const isBundled: boolean = isBundle(import.meta.url);

@@ -12,7 +12,7 @@ import { Message } from "../../replay/message_log/formats/native/message.ts";
 import { recordLog } from "../../replay/message_log/formats/native/record_log.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
 import type { ScannedStep } from "../../replay/message_log/scan_log.ts";
-import { orThrow } from "../../runtime/problem.ts";
+import { orThrow } from "../../base/problem.ts";
 import { HostProcess, keyOf, remove } from "./host_process.ts";
 import { type Pace, pollUntil } from "./pace.ts";
 import type { StartHost, Surroundings } from "./surroundings.ts";

@@ -1,7 +1,7 @@
 // The application under simulation: a state machine and generators for client requests.
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { ClientOperation } from "../history/client_operation.ts";
 
 /** The simulated host's clock and random source. */

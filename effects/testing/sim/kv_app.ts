@@ -1,13 +1,13 @@
 // RaftKV as a simulated application. Clients share a few keys, and their history is checked for linearizability without
 // consulting the log.
-import type { Clock } from "../../runtime/clock/clock.ts";
+import type { Clock } from "../../base/clock/clock.ts";
 import { checkLinearizable } from "../history/linearizable.ts";
 import type { Operation, OperationRequest } from "../history/operation.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../kv/mod.ts";
 import { type MemoryStore, memoryStore } from "../../kv/store/memory_store.ts";
 import { kvStateMachine } from "../../kv/machine/kv_state_machine.ts";
 import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { App, MachineContext } from "./app.ts";
 import { asTransaction, commandOf, kvHistory, queryOf } from "./clients/kv_history.ts";
 

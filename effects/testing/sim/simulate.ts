@@ -29,7 +29,7 @@ import { runPlan } from "./run_plan.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 import { tellFailure } from "./observe/describe.ts";
 import { addTallies, emptyTally } from "./observe/tally.ts";
-import { recognizeAcrossCopies } from "../../runtime/problem.ts";
+import { recognizeAcrossCopies } from "../../base/problem.ts";
 
 /** Which simulations to run. */
 export interface SimulateOptions extends Omit<PlanOptions, "faults"> {

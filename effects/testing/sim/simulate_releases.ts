@@ -1,8 +1,8 @@
 // Tests a program that uses `replicate` or `runOnLeader`: deploys its releases to three simulated processes, under load,
 // crashes, pauses and partitions.
-import { wait } from "../../runtime/clock/clock.ts";
-import { reasonOf } from "../../runtime/problem.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { wait } from "../../base/clock/clock.ts";
+import { reasonOf } from "../../base/problem.ts";
+import { isInstance } from "../../base/realm.ts";
 import {
   type ClusterMember,
   type DispatchOptions,

@@ -1,14 +1,14 @@
 // A simulated cluster: hosts, network, clock, and the observer of all of them.
 import type { Configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
-import { wait } from "../../runtime/clock/clock.ts";
-import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
-import { isInstance } from "../../runtime/realm.ts";
+import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
+import { wait } from "../../base/clock/clock.ts";
+import type { MemoryDisk } from "../../base/disk/memory_disk.ts";
+import { isInstance } from "../../base/realm.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/checks/check.ts";
 import type { MemberChanges, RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
 import { describeEventAsSentence } from "../trials/scheduled_faults.ts";
 import type { PlannedEvent } from "../trials/events.ts";

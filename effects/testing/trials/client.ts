@@ -1,7 +1,7 @@
 // A generic test client that sends random reads and writes to random nodes.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 
 /** A client's view of a node. Each method makes one request and returns whether it succeeded. */
 export interface Endpoint<Command, Query> {

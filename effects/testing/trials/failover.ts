@@ -3,7 +3,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { systemRandom } from "../../runtime/random/random.ts";
+import { systemRandom } from "../../base/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { startAll, type TrialCluster } from "./cluster.ts";
 import { KvClient } from "./kv_client.ts";

@@ -1,6 +1,6 @@
 // Injects the faults that apply to both processes and simulated nodes.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import { describeEventAsSentence, groupOf } from "./scheduled_faults.ts";
 import type { PlannedEvent, Target } from "./events.ts";
 import { CLUSTER_FAULTS, type ClusterFault, type FaultName } from "./faults.ts";

@@ -1,5 +1,5 @@
 // Independent random streams derived from one seed.
-import { type Random, seededRandom } from "../../runtime/random/random.ts";
+import { type Random, seededRandom } from "../../base/random/random.ts";
 
 /**
  * The random stream for `seed` and `name`. Each use has its own stream, so changing one use does not affect the others.

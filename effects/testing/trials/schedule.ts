@@ -1,5 +1,5 @@
 // Generates a schedule of fault events from a seed.
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import { randomStream } from "./random_stream.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";
 import type { EventName, PlannedEvent } from "./events.ts";

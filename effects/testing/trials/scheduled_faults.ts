@@ -1,6 +1,6 @@
 // How each scheduled fault is drawn and described. `sim/nemesis/nemesis.ts` has the table that injects them.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Random } from "../../runtime/random/random.ts";
+import type { Random } from "../../base/random/random.ts";
 import type { EventName, EventOf, PlannedEvent, Target } from "./events.ts";
 
 /** Random choices for one event. */

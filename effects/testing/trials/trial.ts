@@ -2,8 +2,8 @@
 // must recover and the history must be linearizable.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { groupBy } from "../../runtime/group_by.ts";
-import { seededRandom } from "../../runtime/random/random.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { seededRandom } from "../../base/random/random.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import type { Verdict } from "../history/linearizable.ts";
 import type { Operation } from "../history/operation.ts";

@@ -5,7 +5,7 @@ import { doctorCommand } from "../../../effects/cli/cluster/cluster_commands.ts"
 import { doctor, type DoctorParts } from "../../../effects/cli/cluster/doctor.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { CapturedOutput } from "../captured_output.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { httpOf, inWorld, leaderOf } from "./world.ts";
 import { waitFor } from "../../support/wait.ts";

@@ -1,7 +1,7 @@
 /** Backup, restore, recovery and restarts of real nodes. */
 import { assert, assertEquals } from "@std/assert";
 import { backupCommand, recoverCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";

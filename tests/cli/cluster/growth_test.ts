@@ -1,7 +1,7 @@
 // RaftKV with fixed ids grows from one node to three in one deploy.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../support/either.ts";
 import { inWorld, leaderOf, read, write } from "./world.ts";

@@ -1,7 +1,7 @@
 /** Startup, restart and shutdown of `serve` and `start` as real processes. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses, freePortsForStart } from "../../support/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";

@@ -9,7 +9,7 @@ import { recover, type RecoverParts } from "../../../effects/cli/cluster/recover
 import { recoverCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { replicate } from "../../../effects/runtime/replicate/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";

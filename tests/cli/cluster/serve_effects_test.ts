@@ -1,7 +1,7 @@
 /** The effects of `serve` options on a running node. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import type { RaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../support/either.ts";

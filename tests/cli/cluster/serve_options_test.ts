@@ -8,8 +8,8 @@ import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
 import { logLimitOf, nodeSettings, place, segmentBytesOf } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
-import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
-import { orThrow, type Problem } from "../../../effects/runtime/problem.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
+import { orThrow, type Problem } from "../../../effects/base/problem.ts";
 
 type ServeGiven = Parameters<typeof serveCommand.parse>[0];
 

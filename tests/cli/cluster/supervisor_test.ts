@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type ChildNode, type NodeExit, Supervisor } from "../../../effects/cli/cluster/start.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 
 /** A child node controlled by the test. */
 class FakeNode implements ChildNode {

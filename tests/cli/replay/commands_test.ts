@@ -2,7 +2,7 @@
 import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from "@std/assert";
 import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
-import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
 import { sealed } from "../../replay/recording/sealed_lines.ts";
 import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
 import { judgeFile } from "../../../effects/replay/etcd/judge_file.ts";
-import { readLines } from "../../../effects/runtime/input/reader.ts";
+import { readLines } from "../../../effects/base/input/reader.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, ROOT, run } from "./command_line.ts";
 

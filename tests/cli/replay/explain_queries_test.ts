@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
-import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";

@@ -7,7 +7,7 @@ import { Acceptor } from "../../../effects/kv/redis/server.ts";
 import type { RespServerOptions } from "../../../effects/kv/redis/mod.ts";
 import type { ReplicatedStore } from "../../../effects/mod.ts";
 import { decodeRequest, type PeerRequest } from "../../../effects/runtime/node/peers/peer_rpc.ts";
-import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import { decodeEnvelope, type Envelope } from "../../../effects/runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../../effects/runtime/session/stamp.ts";
 import { right } from "../../support/either.ts";

@@ -3,12 +3,12 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Entry } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import type { DiskSpace } from "../../../effects/runtime/disk/disk.ts";
-import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import type { DiskSpace } from "../../../effects/base/disk/disk.ts";
+import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import type { Transport, TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 import { encode, writeMessage } from "../../../effects/runtime/wire/mod.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Feature } from "../../../effects/runtime/node/state/cluster_record.ts";
 import { decodeRequest as decodeIntegrityRequest } from "../../../effects/runtime/node/replica/integrity_requests.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { isStamped, readStamp } from "../../../effects/runtime/session/stamp.ts";
 import type { Parcel } from "../../../effects/runtime/transport/memory/network_conditions.ts";
 import { ConnectionReports } from "../../../effects/testing/sim/simulated_host/connection_reports.ts";

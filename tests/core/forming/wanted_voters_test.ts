@@ -6,7 +6,7 @@ import {
   wantedVoters,
   withStandIns,
 } from "../../../core/forming/wanted_voters.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { landingTest } from "../../support/tiers.ts";
 

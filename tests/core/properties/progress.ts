@@ -6,7 +6,7 @@
 // The check runs with no faulty node, and with as many as possible, which are down, or send but do not receive. The
 // cluster has 30 election timeouts.
 import type { Leader, Node, NodeId, PeerMessage } from "../../../core/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { hasIntactQuorum, unfinishedWork } from "../../../effects/testing/explore/recovery.ts";
 import { type Check, violated } from "./check.ts";
 import type { World } from "./world.ts";

@@ -4,7 +4,7 @@
 // files, so that the test replaces none of the user's images.
 import { cpSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { VERSION } from "../../../effects/runtime/version.ts";
+import { VERSION } from "../../../effects/base/version.ts";
 import { waitFor } from "../../support/wait.ts";
 import { type Commands, readCommands } from "./commands.ts";
 import { shell } from "./shell.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
 import { hashState } from "../../../effects/host/adapter/state_hash.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 

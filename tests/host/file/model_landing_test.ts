@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import fs from "node:fs";
 import { openFileStorage } from "../../../effects/host/file/mod.ts";
 import type { HostStorage, HostWrite } from "../../../effects/host/mod.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";

@@ -1,6 +1,6 @@
 // `checkMachine` with real libraries, and its warnings.
 import { assertEquals, assertMatch } from "@std/assert";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ROOT } from "../../examples/manual.ts";
 import { runDeno } from "../../support/process.ts";
 import { VERDICTS } from "./library_machines.ts";

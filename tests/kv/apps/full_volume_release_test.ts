@@ -2,8 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { assert, assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
 import type { Redis } from "ioredis";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { left, right, some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";

@@ -1,5 +1,5 @@
 // Checks the guarantees that applications rely on, and returns the violations.
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { type Library, LIMIT, type Limiter, type Locker, type ValueStore } from "./libraries.ts";
 import { duringOutages, type Step, type Store } from "./outages.ts";
 

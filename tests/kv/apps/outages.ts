@@ -1,5 +1,5 @@
 // Runs a workload through failovers of RaftKV or Redis.
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../support/ports.ts";

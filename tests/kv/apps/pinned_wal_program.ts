@@ -3,8 +3,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import { fileStorage, startNode, tcpTransport } from "../../../mod.ts";
 import { kvStateMachine, sqliteStore } from "../../../effects/kv/mod.ts";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { volumeSpace } from "../../../effects/runtime/disk/volume.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { volumeSpace } from "../../../effects/base/disk/volume.ts";
 import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";
 

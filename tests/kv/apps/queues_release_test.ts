@@ -1,7 +1,7 @@
 // Job queues lose no acknowledged job while the leader is killed three times.
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { RELEASE, releaseTest, runsReleaseTests, testsIf } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { run } from "../redis/real_clients.ts";

@@ -1,8 +1,8 @@
 // A RaftKV follower returns and needs a snapshot, on a real volume that may have no room to load it.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { right, some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";

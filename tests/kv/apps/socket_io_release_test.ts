@@ -1,5 +1,5 @@
 /** Socket.IO's servers on RaftKV, while its leader is killed and started again. */
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
 

@@ -4,8 +4,8 @@
 // `RAFTFOLD_SEED` sets the first seed, and `RAFTFOLD_RUNS` the number of seeds.
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { type Reply, ReplyError, RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import {

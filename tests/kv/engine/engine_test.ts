@@ -9,7 +9,7 @@ import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { kvMerging } from "../../../effects/kv/machine/merging.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { StoreFailure } from "../../../effects/kv/store/store.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
 import { callOf, plain, Replica, type Words } from "./replica.ts";

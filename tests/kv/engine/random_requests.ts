@@ -2,7 +2,7 @@
 import { DATA_COMMANDS } from "../../../effects/kv/commands/mod.ts";
 import type { Argument } from "../../../effects/kv/engine/command_table.ts";
 import type { DataCommand } from "../../../effects/kv/engine/context.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 
 /** The commands that read or write keys and exist in Redis. */
 export const KEYED_COMMANDS: readonly DataCommand[] = DATA_COMMANDS.all.filter(({ group, name, subcommands }) =>

@@ -7,8 +7,8 @@ import {
   httpServer,
   type HttpServerOptions,
 } from "../../../effects/kv/http/mod.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { silentLogger } from "../../../effects/runtime/logging/mod.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { silentLogger } from "../../../effects/base/logging/mod.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { FakeNode, STATUS } from "../fake_node.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { Histogram } from "../../../effects/runtime/telemetry/metric.ts";
 import { type ParsedMetric, parseMetrics } from "../../runtime/telemetry/prometheus.ts";
 import { serverTest, type Subject } from "./client.ts";

@@ -2,9 +2,9 @@ import { assert, assertEquals, assertInstanceOf, assertNotMatch, assertStringInc
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { httpServer } from "../../../effects/kv/http/mod.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
-import type { LogFields, Logger } from "../../../effects/runtime/logging/mod.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import type { LogFields, Logger } from "../../../effects/base/logging/mod.ts";
 import type { Tracer } from "../../../effects/runtime/telemetry/tracer.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { left, right } from "../../support/either.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
 import { httpServer } from "../../../effects/kv/http/mod.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { right } from "../../support/either.ts";
 import { startThree } from "../cluster.ts";
 import { assertProblem, serverTest, type Subject } from "./client.ts";

@@ -4,7 +4,7 @@ import { DATA_COMMANDS } from "../../../effects/kv/commands/mod.ts";
 import type { Call, DiskAllowance } from "../../../effects/kv/engine/call.ts";
 import { kvCommandCodec, kvStateMachine, memoryStore, type RespReply } from "../../../effects/kv/mod.ts";
 import { STORED_FAMILIES } from "../../../effects/kv/store/pair.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";

@@ -1,5 +1,5 @@
 // Random requests of every kind that a client can send through the log, except those that flush the database.
-import type { Random } from "../../../effects/runtime/random/random.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 
 /**
  * In these templates, a capital letter after a colon is a placeholder. K is one of many string keys, N a new key, and H,

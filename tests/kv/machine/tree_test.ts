@@ -7,7 +7,7 @@ import { Pages } from "../../../effects/kv/machine/pages.ts";
 import { Registry } from "../../../effects/kv/machine/key_space.ts";
 import { Tree } from "../../../effects/kv/machine/tree.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { LANDING } from "../../support/tiers.ts";
 

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import { Log } from "../../../core/log.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { SystemState } from "../../../effects/runtime/node/state/system_state.ts";
 import {
@@ -13,7 +13,7 @@ import {
   planRecovery,
   type RecoveryPlan,
 } from "../../../effects/kv/operations/recover.ts";
-import type { Problem } from "../../../effects/runtime/problem.ts";
+import type { Problem } from "../../../effects/base/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Found, OpenStorage } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";

@@ -2,12 +2,12 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { DiskError, type DiskFile } from "../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { DiskError, type DiskFile } from "../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { type Backup, openBackup } from "../../../effects/runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../../effects/runtime/backup/restore.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../support/either.ts";
 import { soundBackup } from "./sound_backup.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../support/either.ts";
 

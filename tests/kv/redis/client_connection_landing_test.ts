@@ -1,7 +1,7 @@
 // Reading, writing, backpressure and shutdown of connections, on fake sockets.
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { FakeSocket } from "./fake_socket.ts";
 import { settle, Setup } from "./setup.ts";

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DEFAULT_RESP_LIMITS } from "../../../effects/kv/redis/limits.ts";
 import { type ParserLimits, RequestParser, type RespRequest } from "../../../effects/kv/redis/request_parser.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { bytes, characters, request } from "./test_client.ts";
 import { landingTest } from "../../support/tiers.ts";

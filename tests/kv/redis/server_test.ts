@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer, type RespServerOptions } from "../../../effects/kv/redis/mod.ts";
-import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

@@ -1,7 +1,7 @@
 // A server on fake sockets.
 import { Acceptor } from "../../../effects/kv/redis/server.ts";
 import type { RespServerOptions } from "../../../effects/kv/redis/mod.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { FakeNode } from "../fake_node.ts";
 import { FakeListener, FakeSocket } from "./fake_socket.ts";
 import { MemoryLogger, turn } from "./test_client.ts";

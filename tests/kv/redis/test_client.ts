@@ -12,8 +12,8 @@ import { type InfoSections, newCounters, type ServerContext } from "../../../eff
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../../../effects/kv/redis/limits.ts";
 import { RequestHandler, type Waiting } from "../../../effects/kv/redis/request_handler.ts";
 import { Subscriptions } from "../../../effects/kv/redis/subscriptions.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { type LogFields, type Logger, silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { type LogFields, type Logger, silentLogger } from "../../../effects/base/logging/logger.ts";
 import { FakeNode } from "../fake_node.ts";
 
 /** The suffix of an error that the cluster caused. */

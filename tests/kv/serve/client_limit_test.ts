@@ -2,9 +2,9 @@
 import { assertEquals, assertGreater, assertThrows } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { ClientLimit } from "../../../effects/kv/serve/client_limit.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { holdSpareFiles, withSpareFiles } from "../../../effects/runtime/platform/spare_files.ts";
-import type { Logger } from "../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { holdSpareFiles, withSpareFiles } from "../../../effects/base/platform/spare_files.ts";
+import type { Logger } from "../../../effects/base/logging/logger.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { RELEASE } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

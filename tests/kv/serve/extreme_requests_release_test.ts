@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Redis } from "ioredis";
 import { fileURLToPath } from "node:url";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";

@@ -1,8 +1,8 @@
 // Fills the small volume at `Deno.args[0]` in many ways, and prints a line for each database that is stuck afterward.
 import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
-import { concatBytes } from "../../../effects/runtime/bytes.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { concatBytes } from "../../../effects/base/bytes.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 
 const [volume, seeds] = Deno.args;

@@ -14,11 +14,11 @@ import { NO_ROOM_HISTORY, requestLimits } from "../../../core/disk/allowance.ts"
 import { withReserve } from "../../../core/disk/reserve.ts";
 import { deleteFits } from "../../../core/disk/writes.ts";
 import { ROW_OVERHEAD } from "../../../effects/kv/machine/journal.ts";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { volumeSpace } from "../../../effects/runtime/disk/volume.ts";
-import { spaceLimitOf } from "../../../effects/runtime/input/no_space.ts";
-import { reasonOf } from "../../../effects/runtime/problem.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { volumeSpace } from "../../../effects/base/disk/volume.ts";
+import { spaceLimitOf } from "../../../effects/base/input/no_space.ts";
+import { reasonOf } from "../../../effects/base/problem.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { Command, Reply, Row } from "./life_store_program.ts";
 
 const [volume, firstSeed, lastSeed] = Deno.args;

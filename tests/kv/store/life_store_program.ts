@@ -6,9 +6,9 @@ import process from "node:process";
 import type { Bytes } from "../../../core/entry.ts";
 import { SnapshotDecoder } from "../../../effects/kv/store/snapshot_format.ts";
 import { type SqliteStore, sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
-import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { orThrow, reasonOf } from "../../../effects/runtime/problem.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
+import { orThrow, reasonOf } from "../../../effects/base/problem.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 
 /** A key and the size of its value, or null for a delete. The value ends with the index of its batch. */

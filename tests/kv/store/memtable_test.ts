@@ -5,7 +5,7 @@ import type { Bytes } from "../../../core/mod.ts";
 import { BLOCK, hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { forEachSorted } from "../../../effects/kv/store/sqlite/sorted_records.ts";
-import { compareBytes, concatBytes } from "../../../effects/runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../effects/base/bytes.ts";
 import { bytes } from "../../support/bytes.ts";
 import { record } from "./kv_support.ts";
 import { times } from "../../support/times.ts";

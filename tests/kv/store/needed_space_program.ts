@@ -1,6 +1,6 @@
 // Blocks a flush on the small volume at `Deno.args[0]`, and then frees exactly the space that the store asks for.
 import { randomBytes } from "node:crypto";
-import { volumeSpace } from "../../../effects/runtime/disk/volume.ts";
+import { volumeSpace } from "../../../effects/base/disk/volume.ts";
 import { obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
 import { bytes } from "../../support/bytes.ts";
 import { waitFor } from "../../support/wait.ts";

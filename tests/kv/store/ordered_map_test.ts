@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { OrderedMap } from "../../../effects/kv/store/ordered_map.ts";
-import { compareBytes } from "../../../effects/runtime/bytes.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { compareBytes } from "../../../effects/base/bytes.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 import { text } from "./kv_support.ts";
 import { times } from "../../support/times.ts";

@@ -4,7 +4,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { kvStateMachine, sqliteStore } from "../../../effects/kv/mod.ts";
 import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { storeParts, toParts } from "../../../effects/kv/store/sqlite/pending_rows.ts";
-import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { concatBytes } from "../../../effects/base/bytes.ts";
 import { checksum } from "../../../effects/runtime/wire/checksum.ts";
 import { bytes } from "../../support/bytes.ts";
 import { left } from "../../support/either.ts";

@@ -6,7 +6,7 @@ import { bytes } from "../../support/bytes.ts";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { firstPairs } from "../../../effects/kv/store/store.ts";
 import { OrderedMap } from "../../../effects/kv/store/ordered_map.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { withSqlite } from "./sqlite_support.ts";
 import { LANDING } from "../../support/tiers.ts";
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Bytes } from "../../../core/mod.ts";
 import { type KvCommand, kvStateMachine, type SqliteStore, StoreFailure } from "../../../effects/kv/mod.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { apply, contentsOf, countOf, del, set, text, valuesOf } from "./kv_support.ts";

@@ -18,7 +18,7 @@ import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import type { KvStore } from "../../../effects/kv/store/store.ts";
-import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
 import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { left } from "../../support/either.ts";
 import { collect } from "./kv_support.ts";

@@ -1,7 +1,7 @@
 // SQLite stores in folders that are removed after a test.
 import type { Bytes } from "../../../core/mod.ts";
 import { type SqliteStore, sqliteStore, type SqliteStoreOptions } from "../../../effects/kv/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
 import { inFolder } from "../../support/directory.ts";
 

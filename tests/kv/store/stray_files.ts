@@ -3,8 +3,8 @@ import fs from "node:fs";
 import { basename, dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { assert } from "@std/assert";
-import { equalBytes } from "../../../effects/runtime/bytes.ts";
-import type { Random } from "../../../effects/runtime/random/random.ts";
+import { equalBytes } from "../../../effects/base/bytes.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 
 const SUFFIXES = [".bak", ".20270101", "-20270101", "~", ".old", ".1", ".part", ".gz", ".removed-20270101"];
 const OTHER_NAMES = ["backup.snap", "notes.seg", "backup.snap.removed-1", "pairs.db", "old.recording"];

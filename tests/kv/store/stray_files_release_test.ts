@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { kvStateMachine, memoryStore, type SqliteStore, sqliteStore } from "../../../effects/kv/mod.ts";
 import { setStoreAside } from "../../../effects/kv/serve/set_store_aside.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
-import { reasonOf } from "../../../effects/runtime/problem.ts";
+import { reasonOf } from "../../../effects/base/problem.ts";
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import {
   fileStorage,

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { StateMachine } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { right } from "../../support/either.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";

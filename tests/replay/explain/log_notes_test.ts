@@ -1,7 +1,7 @@
 /** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
 import { formatNote, LogNotes, parseLogLine } from "../../../effects/replay/explain/log_notes.ts";
-import { jsonLogger, textLogger } from "../../../effects/runtime/logging/mod.ts";
+import { jsonLogger, textLogger } from "../../../effects/base/logging/mod.ts";
 
 const AT = "2026-12-18T00:46:16.163Z";
 const FIELDS = { node: 2, ms: 227, reason: "the disk is full (os error 28)", peer: null };

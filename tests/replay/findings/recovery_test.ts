@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { explainFindings } from "../../../effects/replay/explain/findings.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";
 import { findingsWith, timelineWith } from "./simulated.ts";

@@ -1,7 +1,7 @@
 // Records simulated clusters and diagnoses the recordings.
 import { assertEquals } from "@std/assert";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";

@@ -6,9 +6,9 @@ import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.t
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { explained, RecordedCluster } from "./recorded.ts";

@@ -3,8 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../core/mod.ts";
 import type { Breach } from "../../../effects/replay/message_log/fold/host_contract/rules.ts";
 import { type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import {
   type HostHabits,

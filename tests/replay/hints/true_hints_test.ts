@@ -5,7 +5,7 @@ import * as raft from "../../../core/mod.ts";
 import { foldPersists } from "../../../effects/host/mod.ts";
 import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
 import { checkLog, Message, recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";

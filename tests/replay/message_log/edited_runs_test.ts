@@ -16,7 +16,7 @@ import {
   scriptOfTimeline,
   type Timeline,
 } from "../../../effects/replay/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { allChecks } from "../../../effects/testing/invariants/mod.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";

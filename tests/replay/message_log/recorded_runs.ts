@@ -5,8 +5,8 @@ import { Log, type Message, type Node, type NodeId, step } from "../../../core/m
 import { type RecordedLog, recordLog, type RecordLogOptions } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import type { LogReport } from "../../../effects/replay/message_log/report/report.ts";
-import { groupBy } from "../../../effects/runtime/group_by.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { Reducer } from "../../core/cluster/cluster.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";

@@ -4,7 +4,7 @@ import { assert } from "@std/assert";
 import { type ChangeType, NO_CHANGE, proposal, proposeConfChange, type step } from "../../../core/mod.ts";
 import { Host } from "../../host/handwritten/logic.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { Files } from "./recorded_runs.ts";
 
 export const EXAMPLE = new URL("../../host/handwritten/", import.meta.url);

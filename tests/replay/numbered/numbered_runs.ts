@@ -8,8 +8,8 @@ import {
 import { withMarker } from "../../../effects/replay/message_log/formats/native/marker.ts";
 import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
 import type { LogReport } from "../../../effects/replay/message_log/report/report.ts";
-import { groupBy } from "../../../effects/runtime/group_by.ts";
-import { randomName, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
+import { randomName, seededRandom } from "../../../effects/base/random/random.ts";
 import { type Files, type Mistake, type RecordedRun, recordRun } from "../message_log/recorded_runs.ts";
 import type { Lines, Random } from "../saved/forms.ts";
 import { entryOf } from "../../../effects/replay/common/entry_of.ts";

@@ -1,6 +1,6 @@
 // The properties of numbered logs. Each function checks one seed.
 import { assert, assertEquals } from "@std/assert";
-import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { checkFiles, type Files, MISTAKES } from "../message_log/recorded_runs.ts";

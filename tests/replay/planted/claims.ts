@@ -3,7 +3,7 @@ import { causeIds, type Diagnosis } from "../../../effects/replay/checks/diagnos
 import { type LogSource, replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
-import { groupBy } from "../../../effects/runtime/group_by.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
 import { resultOf } from "../numbered/numbered_runs.ts";
 import type { Line } from "./recorded_hosts.ts";
 

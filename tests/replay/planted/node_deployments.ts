@@ -9,7 +9,7 @@ import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { readRecording } from "../../../effects/replay/recording/reader.ts";
 import { buildTimelines } from "../../../effects/replay/timeline/build_timeline.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { fileStorage, jsonCodec, memoryDisk, memoryNetwork, seededRandom, type Transport } from "../../../mod.ts";
 import { Counter } from "../../runtime/node/counter.ts";
 import { left, right } from "../../support/either.ts";

@@ -1,7 +1,7 @@
 // Test files that run in parallel and share an output. Each function checks one seed, and returns the verdict.
 import { assertEquals, assertNotEquals } from "@std/assert";
 import type { RecordedLog } from "../../../effects/replay/message_log/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { randomFrom } from "../numbered/numbered_runs.ts";
 import { claimsAbout } from "./claims.ts";
 import { type Line, RecordedHosts } from "./recorded_hosts.ts";

@@ -2,8 +2,8 @@
 import { type HostStorage, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
 import { entryOf } from "../../../effects/replay/common/entry_of.ts";
 import { type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { TEXT_MACHINE, type TextHost, type TextOptions } from "../../host/host_cluster.ts";
 
 /** The fields of an encoded message that the tests read or alter. */

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { crc32 } from "node:zlib";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { checksum, tableChecksum } from "../../../effects/runtime/wire/checksum.ts";
 
 Deno.test("native and fallback checksums match zlib at any length and offset", () => {

@@ -3,8 +3,8 @@ import { assert, assertEquals, assertGreater, assertGreaterOrEqual } from "@std/
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Message, Node, NodeId, Outbox } from "../../../core/mod.ts";
-import { type Disk, DiskError, type DiskFile } from "../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type Disk, DiskError, type DiskFile } from "../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertStringIncludes } from "@std/assert";
 import { type Node, step } from "../../../core/mod.ts";
-import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";

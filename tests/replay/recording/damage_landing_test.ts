@@ -3,7 +3,7 @@
  * Only a truncation that a crash could cause yields a `Cut` instead.
  */
 import { assert, assertEquals } from "@std/assert";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import {
   diskFiles,
   exportLines,
@@ -15,7 +15,7 @@ import {
   type Replayer,
   replayRecords,
 } from "../../../effects/replay/recording/mod.ts";
-import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { type NodeRun, randomNodeRuns, record, recordOn, singleNodeRun } from "./node_runs.ts";
 import { times } from "../../support/times.ts";

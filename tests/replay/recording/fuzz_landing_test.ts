@@ -1,7 +1,7 @@
 /** Fuzzes recordings with valid checksums and corrupt contents. Only `RecordingError` may be thrown. */
 import { assert } from "@std/assert";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import {
   type PlacedRecord,
   readJsonLines,
@@ -15,7 +15,7 @@ import { FORMAT_HEADER, writeFormat } from "../../../effects/runtime/wire/versio
 import { Writer } from "../../../effects/runtime/wire/writer.ts";
 import { randomNodeRuns, record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
-import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { times } from "../../support/times.ts";
 import { releaseTest } from "../../support/tiers.ts";
 

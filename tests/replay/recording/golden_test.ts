@@ -2,12 +2,12 @@
 // tests/replay/recording/golden_test.ts` writes those of the newest version.
 import { fileURLToPath } from "node:url";
 import { assertEquals, assertGreater } from "@std/assert";
-import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
-import { VERSION } from "../../../effects/runtime/version.ts";
+import { VERSION } from "../../../effects/base/version.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { isGranted, testsThatNeed } from "../../support/permissions.ts";
 import { recordOn, singleNodeRun } from "./node_runs.ts";
 

@@ -1,9 +1,9 @@
 // Generates reference runs of nodes, from each start to the next, and records them.
 import fc from "fast-check";
 import { bootstrap, DEFAULT_OPTIONS, type Node, type NodeId, type Outbox, proposal } from "../../../core/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import type { Disk } from "../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import type { Disk } from "../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";

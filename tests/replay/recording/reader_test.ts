@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import { bootstrap, DEFAULT_OPTIONS, entryAt, type Node, proposal } from "../../../core/mod.ts";
-import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import {
   describePlace,
   type PlacedRecord,

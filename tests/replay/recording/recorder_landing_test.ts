@@ -10,11 +10,11 @@ import {
   assertThrows,
 } from "@std/assert";
 import { entryAt, Log, type Message, type Node, proposal } from "../../../core/mod.ts";
-import type { Cancel } from "../../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { type Disk, DiskError } from "../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { LogFields, Logger, LogLevel } from "../../../effects/runtime/logging/logger.ts";
+import type { Cancel } from "../../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { type Disk, DiskError } from "../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import type { LogFields, Logger, LogLevel } from "../../../effects/base/logging/logger.ts";
 import { describeStop } from "../../../effects/runtime/node/contract/failures.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import type { Message, Node } from "../../../core/mod.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { LeftOut, type Payloads, type PlacedRecord } from "../../../effects/replay/recording/mod.ts";

@@ -1,12 +1,12 @@
 // Deterministic recordings of any length, from a fault-free cluster of bare reducers. Used by benchmarks.
 import { bootstrap, type Bytes, type Message, type NodeId, options, proposal } from "../../../core/mod.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { Disk, DiskFile } from "../../../effects/runtime/disk/disk.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import type { Disk, DiskFile } from "../../../effects/base/disk/disk.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
 import { InstantCluster } from "./instant_cluster.ts";
 

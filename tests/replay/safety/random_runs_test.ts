@@ -7,7 +7,7 @@ import { LogWriter } from "../../../effects/replay/message_log/formats/native/lo
 import { checkLog, type LogReport, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline, type Reducer } from "../../../effects/replay/mod.ts";
-import { groupBy } from "../../../effects/runtime/group_by.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";

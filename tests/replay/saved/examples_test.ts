@@ -5,7 +5,7 @@ import type { Message } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { rotationsIn } from "../../../effects/replay/message_log/lines/file_names.ts";
-import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { concatBytes } from "../../../effects/base/bytes.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";

@@ -1,6 +1,6 @@
 // Saves logs as collectors, consoles, logrotate and PowerShell do.
 import { gzipSync } from "node:zlib";
-import { concatBytes } from "../../../effects/runtime/bytes.ts";
+import { concatBytes } from "../../../effects/base/bytes.ts";
 
 export type Lines = readonly string[];
 

@@ -3,8 +3,8 @@
  * the cause. No correct run fails.
  */
 import { assert, assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
-import { groupBy } from "../../../effects/runtime/group_by.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

@@ -1,6 +1,6 @@
 /** `shrink` reduces the failing logs of random runs to a few dozen lines, and keeps their first findings. */
 import { assertEquals, assertGreater, assertLessOrEqual } from "@std/assert";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import {

@@ -4,10 +4,10 @@
  */
 import { assert, assertEquals, assertExists, assertLessOrEqual } from "@std/assert";
 import { cpSync } from "node:fs";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import type { Message, Node, Outbox } from "../../../core/mod.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { loadReducer } from "../../../effects/cli/replay/load_module.ts";
 import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
 import { differencesOf } from "../../../effects/replay/common/difference.ts";
@@ -15,7 +15,7 @@ import { readRuns, type Reducer, type Run } from "../../../effects/replay/record
 import { play, runsOfScript, scriptOf } from "../../../effects/replay/edit/script.ts";
 import { doesTheSame, shrink } from "../../../effects/replay/edit/shrink.ts";
 import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { diskFiles, readRecording } from "../../../effects/replay/recording/mod.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { applied } from "../../testing/mutants/copy.ts";

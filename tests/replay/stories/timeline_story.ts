@@ -2,8 +2,8 @@
 // both.
 import fc from "fast-check";
 import type { Message, Node, NodeId, Outbox } from "../../../core/mod.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Timeline, TimelineOptions } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline, type TimelineSource } from "../../../effects/replay/timeline/build_timeline.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";

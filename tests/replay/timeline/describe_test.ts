@@ -11,7 +11,7 @@ import {
   positions,
 } from "../../../effects/replay/common/describe.ts";
 import * as samples from "../../runtime/wire/samples.ts";
-import { listInWords, nodesInWords } from "../../../effects/runtime/words.ts";
+import { listInWords, nodesInWords } from "../../../effects/base/words.ts";
 
 Deno.test("every message, effect and reason has a distinct description", () => {
   const messages = Object.values(samples.MESSAGES).map((message: Message) => describeMessage(message));

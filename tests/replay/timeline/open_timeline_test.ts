@@ -1,13 +1,13 @@
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertGreaterOrEqual, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
-import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import type { Timeline, TimelineError, TimelineOptions } from "../../../effects/replay/timeline/timeline.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
 import { exportLines, readRecording } from "../../../effects/replay/recording/mod.ts";
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { left, right } from "../../support/either.ts";

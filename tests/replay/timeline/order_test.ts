@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import type { Fate, Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { right } from "../../support/either.ts";
 import { recordedRun } from "../viewer/recorded_run.ts";

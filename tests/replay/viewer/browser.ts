@@ -1,7 +1,7 @@
 // A browser with the viewer in it, for tests.
 import type { Browser, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { find } from "../../examples/programs.ts";
 import { isGranted } from "../../support/permissions.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import type { FoundRecording } from "../../../effects/replay/open/read_recordings.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";

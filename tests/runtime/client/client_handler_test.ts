@@ -5,7 +5,7 @@ import * as t from "io-ts";
 import { connect } from "../../../effects/runtime/client/connect.ts";
 import type { ClientHandler, ClientHandlerOptions } from "../../../effects/runtime/client/client_handler.ts";
 import { clientHandler } from "../../../effects/runtime/client/client_handler.ts";
-import { type Logger, silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import { type Logger, silentLogger } from "../../../effects/base/logging/logger.ts";
 import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
 import type { Codec } from "../../../effects/runtime/node/contract/state_machine.ts";
 import { left } from "../../support/either.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClientWatchEvent } from "../../../effects/runtime/client/client_watch.ts";
 import type { WatchOptions } from "../../../effects/runtime/node/contract/raft_node.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
 import { Counter } from "../node/counter.ts";
 import { type CounterClient, ServedCluster } from "./served.ts";

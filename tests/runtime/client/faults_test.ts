@@ -1,8 +1,8 @@
 /** Clients stay linearizable under crashes, partitions, and lost, delayed or duplicated requests. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import type { Random } from "../../../effects/runtime/random/random.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { ServedCluster } from "./served.ts";

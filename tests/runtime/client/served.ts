@@ -6,9 +6,9 @@ import {
   clientHandler,
   type ClientHandlerOptions,
 } from "../../../effects/runtime/client/client_handler.ts";
-import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { Cluster, type Wishes } from "../node/cluster.ts";
 
 export const codec = {

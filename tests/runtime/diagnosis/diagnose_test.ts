@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { FaultyCluster } from "./faulty_cluster.ts";

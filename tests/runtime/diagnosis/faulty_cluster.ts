@@ -1,13 +1,13 @@
 /** A simulated cluster with injectable faults, for testing the diagnosis. */
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { diagnoseReports, type NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { decodeReport, type NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { MonitoredNode } from "../../../effects/runtime/monitor/service.ts";
 import { reportJson } from "../../../effects/runtime/monitor/status.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { allChecks } from "../../../effects/testing/invariants/mod.ts";
 import { Machine } from "../../../effects/testing/sim/simulated_host/machine.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
 import type { Observation } from "../../../effects/runtime/diagnosis/observation.ts";
 

@@ -1,6 +1,6 @@
 // A cluster in simulated time that goes through everything that decides which commands a node applies.
 import * as E from "fp-ts/lib/Either.js";
-import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
+import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import * as raft from "../../../mod.ts";
 import { right } from "../../support/either.ts";
 

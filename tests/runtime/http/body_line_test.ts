@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { BodyLine, type Turn } from "../../../effects/runtime/http/body_line.ts";
 
 /** `count` bodies of `bytes`, in a line that allows 40 kB while it is long, and otherwise 4 MB. */

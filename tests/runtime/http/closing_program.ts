@@ -6,7 +6,7 @@ import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { kvStateMachine } from "../../../effects/kv/machine/kv_state_machine.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { memoryStorage, startNode, systemClock, tcpTransport } from "../../../effects/mod.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 
 export interface Served {
   readonly monitor: string;

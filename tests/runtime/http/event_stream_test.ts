@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { EventStreams, type ServerEvent } from "../../../effects/runtime/http/event_stream.ts";
 import { left, right } from "../../support/either.ts";
 import { STATUS } from "../../kv/fake_node.ts";

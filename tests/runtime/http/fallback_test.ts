@@ -1,6 +1,6 @@
 // The server outlives a Deno whose undocumented function has changed.
 import { assertExists, assertMatch } from "@std/assert";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { findServeConnection } from "../../../effects/runtime/http/deno_connection.ts";
 import { type HttpServer, serveHttp } from "../../../effects/runtime/http/server.ts";
 import { right } from "../../support/either.ts";

@@ -1,5 +1,5 @@
 // A synchronous fake clock.
-import type { Cancel, Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../../effects/base/clock/clock.ts";
 
 /** Time advances only through `advance`. */
 export class ManualClock implements Clock {

@@ -1,10 +1,10 @@
 /** A token in a file, which may change while a node runs. */
 import { assertEquals, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import type { Logger } from "../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import type { Logger } from "../../../effects/base/logging/logger.ts";
 import { tokenFile } from "../../../effects/runtime/http/token.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
 

@@ -1,7 +1,7 @@
 // The polling of Node and Bun on Linux.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { lockFile, openLockProbe } from "../../../effects/runtime/platform/lock_file.ts";
+import { lockFile, openLockProbe } from "../../../effects/base/platform/lock_file.ts";
 import { LockPoller } from "../../../effects/runtime/jobs/lock_poller.ts";
 import { SimulatedClock } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";

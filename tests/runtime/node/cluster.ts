@@ -1,12 +1,12 @@
 /** Clusters of real nodes on simulated time, with disks and a network in memory. */
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

@@ -4,12 +4,12 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { Counter } from "./counter.ts";

@@ -2,8 +2,8 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { describeStop, StartFailure } from "../../../effects/runtime/node/contract/failures.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";

@@ -1,5 +1,5 @@
 // Faults to inject into a test cluster.
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { right } from "../../support/either.ts";
 import { Cluster, type Wishes } from "./cluster.ts";
 

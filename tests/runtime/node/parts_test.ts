@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts";
 import { Events } from "../../../effects/runtime/node/state/events.ts";
 import {

@@ -1,12 +1,12 @@
 // Minimal reproductions of bugs found by simulation.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Parcel } from "../../../effects/runtime/transport/memory/network_conditions.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

@@ -30,12 +30,12 @@
 // A batch needs the same 39 calls as a single write.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type Clock, wait } from "../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
 import { replicate, type ReplicatedStore } from "../../../effects/runtime/replicate/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
 import type { Transport } from "../../../effects/runtime/transport/transport.ts";

@@ -3,12 +3,12 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { bindContext } from "../../../effects/runtime/async_context.ts";
+import { bindContext } from "../../../effects/base/async_context.ts";
 import { type Clock, jsonCodec, replicate, startNode } from "../../../mod.ts";
 import { runProcess } from "../../support/process.ts";
 import { bundled, RUNTIMES, testInRuntimes } from "./runtimes.ts";
 import { simulatedWorld } from "./world.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 
 const USERS = ["ann", "bob", "cy", undefined];
 

@@ -1,5 +1,5 @@
 // A process whose job sends a fenced write to stdout every few milliseconds. Its argument is its options as JSON.
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import type { ClusterMember } from "../../../mod.ts";
 import { runOnLeader } from "../../../effects/runtime/replicate/run_on_leader.ts";
 

@@ -2,7 +2,7 @@ import { assertEquals, assertLess, assertStrictEquals, assertThrows } from "@std
 import { describe, it } from "@std/testing/bdd";
 import { runInNewContext } from "node:vm";
 import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
-import { TimeSlice } from "../../../effects/runtime/clock/clock.ts";
+import { TimeSlice } from "../../../effects/base/clock/clock.ts";
 import { FrozenJson, NotJson, serialize } from "../../../effects/runtime/replicate/frozen_json.ts";
 import { times } from "../../support/times.ts";
 import { LANDING } from "../../support/tiers.ts";

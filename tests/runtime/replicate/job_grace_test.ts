@@ -1,6 +1,6 @@
 // `jobGraceMs`: how long `close` waits for a run.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { replicate, runOnLeader } from "../../../mod.ts";
 import { simulatedWorld } from "./world.ts";
 import { landingTest } from "../../support/tiers.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertLess, assertNotEquals, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../mod.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { UNASSIGNED_ID } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

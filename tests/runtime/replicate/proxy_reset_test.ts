@@ -1,7 +1,7 @@
 // The price of `leaseEndsOnDisconnect`, with real processes and a proxy that resets only the followers' side.
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { tempDirectory } from "../../support/directory.ts";

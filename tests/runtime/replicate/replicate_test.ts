@@ -2,7 +2,7 @@ import { assertEquals, assertLess, assertRejects, assertStrictEquals } from "@st
 import { describe, it } from "@std/testing/bdd";
 import { spy } from "@std/testing/mock";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/replicate/mod.ts";
 import { StoreMachine } from "../../../effects/runtime/replicate/store_machine.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { knownConfiguration, planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../support/either.ts";
 import { asVersion, simulatedWorld } from "./world.ts";

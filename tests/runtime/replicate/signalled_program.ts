@@ -1,7 +1,7 @@
 // A program for `signals_test.ts`. It sends the signals to itself, so that their timing does not depend on the load.
 import process from "node:process";
-import { systemClock, wait } from "../../../effects/runtime/clock/clock.ts";
-import { systemRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { systemRandom } from "../../../effects/base/random/random.ts";
 import { DUPLICATE_SIGNAL_MS } from "../../../effects/runtime/replicate/signals.ts";
 import { memoryNetwork, memoryStorage, runOnLeader, startJob } from "../../../mod.ts";
 

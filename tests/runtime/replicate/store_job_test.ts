@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import {
   type MemberOptions,
   replicate,

@@ -2,7 +2,7 @@ import { assertEquals, assertLessOrEqual, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as t from "io-ts";
 import { jsonCodec, memoryStorage, startNode } from "../../../effects/mod.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import {

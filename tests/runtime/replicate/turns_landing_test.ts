@@ -9,7 +9,7 @@ import { assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { replicate, type ReplicatedStore } from "../../../effects/runtime/replicate/mod.ts";
 import type { StoreNode } from "../../../effects/runtime/replicate/store_machine.ts";
 import { Turns } from "../../../effects/runtime/replicate/turns.ts";

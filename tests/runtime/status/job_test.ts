@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertLess, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { doctorCommand, statusCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { type LogFields, type MemberOptions, replicate, seededRandom, type StoreJob } from "../../../effects/mod.ts";
-import { type Clock, wait } from "../../../effects/runtime/clock/clock.ts";
+import { type Clock, wait } from "../../../effects/base/clock/clock.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { isRoutineMove } from "../../../effects/runtime/findings/move_reasons.ts";

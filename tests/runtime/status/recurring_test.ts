@@ -7,7 +7,7 @@ import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { simulatedWorld } from "../replicate/world.ts";
 import { screenOf } from "./screen.ts";
-import { countingLogger } from "../../../effects/runtime/logging/recurring.ts";
+import { countingLogger } from "../../../effects/base/logging/recurring.ts";
 
 function watched() {
   const clock = new SimulatedClock();

@@ -1,6 +1,6 @@
 /** Processes of `runOnLeader` on simulated time, each with a real monitoring port. */
 import { runOnLeader } from "../../../effects/mod.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { simulatedWorld } from "../replicate/world.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import { LANDING } from "../../support/tiers.ts";
 import manifest from "../../../deno.json" with { type: "json" };
 import { status } from "../../../effects/cli/cluster/doctor.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { ClusterStatus } from "../../../effects/runtime/status/cluster_status.ts";
 import { left, right } from "../../support/either.ts";
 import { isGranted } from "../../support/permissions.ts";

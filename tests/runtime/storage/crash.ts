@@ -1,6 +1,6 @@
 // Runs a random storage workload and simulates a crash at every disk operation.
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import type { Random } from "../../../effects/runtime/random/random.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
 import { EMPTY } from "./model.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";

@@ -1,6 +1,6 @@
 // Crashes at every disk operation, including during recovery. Synced data must survive and no data may be invented.
 import { assert, assertEquals } from "@std/assert";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { freshDisk, runWithCrashes } from "./crash.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";

@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertGreaterOrEqual, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { segmentHeader } from "../../../effects/runtime/storage/log/segment.ts";
 import { some } from "../../support/either.ts";

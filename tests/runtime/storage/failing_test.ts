@@ -1,8 +1,8 @@
 // Fail-stop: nothing is retried after an I/O error, and synced data is intact at the next start.
 import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { type DiskOperationType, type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type DiskOperationType, type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { type StorageError, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";

@@ -1,7 +1,7 @@
 // The basic contract of `fileStorage`.
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import { type Identity, type OpenStorage, StorageFailure } from "../../../effects/runtime/storage/storage.ts";

@@ -1,9 +1,9 @@
 // A full disk fails the storage cleanly, and all synced data is recovered once there is space.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { DiskError } from "../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { DiskError } from "../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";
 import { freshDisk } from "./crash.ts";

@@ -1,7 +1,7 @@
 // Writes a byte-for-byte reproducible storage for format compatibility tests.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Identity } from "../../../effects/runtime/storage/storage.ts";
 import { foreignFile, make, open } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, ORIGIN } from "../../../core/entry.ts";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { writeEntryPart } from "../../../effects/runtime/storage/log/record_parts.ts";
 import { beginRecord, sealRecord } from "../../../effects/runtime/storage/log/record.ts";
 import { Replay } from "../../../effects/runtime/storage/log/replay_records.ts";

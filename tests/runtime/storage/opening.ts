@@ -3,13 +3,13 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { Disk } from "../../../effects/runtime/disk/disk.ts";
+import type { Disk } from "../../../effects/base/disk/disk.ts";
 import {
   type DiskOperation,
   type MemoryDisk,
   memoryDisk,
   type MemoryDiskOptions,
-} from "../../../effects/runtime/disk/memory_disk.ts";
+} from "../../../effects/base/disk/memory_disk.ts";
 import { fileStorage, type FileStorageOptions } from "../../../effects/runtime/storage/file_storage.ts";
 import type { OpenStorage, Storage, StorageError } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";

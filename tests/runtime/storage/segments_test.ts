@@ -1,8 +1,8 @@
 // Segment rotation, preallocation and deletion.
 import { assert, assertEquals, assertLess, assertLessOrEqual, assertNotEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { OpenStorage } from "../../../effects/runtime/storage/storage.ts";
 import { contentOf, make, open, put, refusal, segmentsOn, watchedDisk } from "./opening.ts";
 import { entriesOf, persistOf, snapshotOf } from "./persists.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { type OpenStorage, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { left, right, some } from "../../support/either.ts";
 import { chunksOf, contentOf, fileBytes, FOLDER, foreignFile, make, open, put, refusal } from "./opening.ts";

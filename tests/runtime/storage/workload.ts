@@ -7,8 +7,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, type EntryId, ORIGIN } from "../../../core/entry.ts";
 import type { HardState } from "../../../core/outbox.ts";
-import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import {
   type Found,

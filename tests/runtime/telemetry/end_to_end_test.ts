@@ -1,11 +1,11 @@
 /** One trace shows a write from the client to the state machine: a real node behind its HTTP server. */
 import { assertEquals } from "@std/assert";
 import { BasicTracerProvider, type ReadableSpan } from "@opentelemetry/sdk-trace-base";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
-import { systemRandom } from "../../../effects/runtime/random/random.ts";
+import { systemRandom } from "../../../effects/base/random/random.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import { openTelemetryTracer } from "../../../effects/runtime/telemetry/open_telemetry.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

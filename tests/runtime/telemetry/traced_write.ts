@@ -1,6 +1,6 @@
 // A program that makes one traced HTTP write, using the globally registered provider.
 import * as E from "fp-ts/lib/Either.js";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { httpServer } from "../../../effects/kv/http/mod.ts";
 import { openTelemetryTracer } from "../../../effects/runtime/telemetry/open_telemetry.ts";
 import { exchange } from "../../kv/http/client.ts";

@@ -1,7 +1,7 @@
 // Extracting DNS names from certificates.
 import { Buffer } from "node:buffer";
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { dnsNames } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { makeAuthority, makeCertificate } from "./certificates.ts";
 import { times } from "../../support/times.ts";

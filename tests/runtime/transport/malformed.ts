@@ -1,6 +1,6 @@
 // Bytes that no correct peer sends.
 import type { Bytes } from "../../../core/entry.ts";
-import type { Random } from "../../../effects/runtime/random/random.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
 import { FRAME_HEADER, frameAt } from "../../../effects/runtime/wire/mod.ts";
 import { samples } from "./samples.ts";

@@ -1,8 +1,8 @@
 // Fault injection in the in-memory network, on a simulated clock.
 import { assert, assertEquals, assertGreater, assertGreaterOrEqual, assertNotEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import type { Cancel } from "../../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import type { Cancel } from "../../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import type { LinkConditions, Parcel } from "../../../effects/runtime/transport/mod.ts";
 import { snapshotFile } from "./contract.ts";
 import {

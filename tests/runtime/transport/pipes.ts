@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import type { Address } from "../../../effects/runtime/storage/storage.ts";
 import { newContext } from "../../../effects/runtime/transport/tcp/transport_context.ts";
 import { limitsFor } from "../../../effects/runtime/transport/connection_watcher.ts";

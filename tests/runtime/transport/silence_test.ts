@@ -1,7 +1,7 @@
 // Under a long election timeout, a silent connection is replaced early only if its peer runs.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { MIN_SILENCE_MS, type WatchingHandler } from "../../../effects/runtime/transport/connection_watcher.ts";
 import { snapshotFile } from "./contract.ts";
 import { type PipeWorld, pipeWorld } from "./pipes.ts";

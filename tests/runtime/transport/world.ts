@@ -4,11 +4,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import type { LogFields, Logger } from "../../../effects/runtime/logging/logger.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import type { LogFields, Logger } from "../../../effects/base/logging/logger.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { Address, SnapshotReceiver } from "../../../effects/runtime/storage/storage.ts";
 import {
   type LinkConditions,

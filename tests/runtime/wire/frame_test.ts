@@ -10,7 +10,7 @@ import {
   type FrameError,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { FrameCollector } from "./frame_collector.ts";

@@ -17,7 +17,7 @@ import {
   writeNode,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { anyMessage } from "./arbitraries.ts";
 import { type Codec, observable } from "./round_trip.ts";
 import { EFFECTS, MESSAGES, NODES } from "./samples.ts";

@@ -8,7 +8,7 @@ import {
   recordTrace,
   type WorldView,
 } from "../../../effects/testing/explore/mod.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { diskFiles, readRecording, replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { acknowledgesAtOnce, forgetsItsVote, replacesItsLog, votesForShorterLogs, votesTwice } from "./broken.ts";
 

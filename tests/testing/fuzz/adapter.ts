@@ -1,7 +1,7 @@
 // A program for `fuzz`. Its argument is a bug of its Raft, or what it does wrong at its first message.
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { type Habits, withMessages } from "./paper_raft.ts";
 

@@ -1,7 +1,7 @@
 /** The `fuzz` command runs a program, and explains one that does not follow the protocol. */
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
-import { BadInput } from "../../../effects/runtime/input/bad_input.ts";
-import { attemptNow } from "../../../effects/runtime/problem.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import { attemptNow } from "../../../effects/base/problem.ts";
 import { parseAnswer } from "../../../effects/testing/fuzz/program.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { waitFor } from "../../support/wait.ts";

@@ -1,7 +1,7 @@
 // Recording, encoding and decoding histories.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
 import {
   decodeHistory,
   encodeHistory,
@@ -10,7 +10,7 @@ import {
   isOpen,
   type Operation,
 } from "../../../effects/testing/history/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { left, right } from "../../support/either.ts";
 import { ALL, generate } from "./generate.ts";
 

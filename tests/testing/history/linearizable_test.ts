@@ -9,7 +9,7 @@ import {
   type OperationName,
   type Verdict,
 } from "../../../effects/testing/history/mod.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ALL, below, generate, type Shape } from "./generate.ts";
 import { canBeOrdered } from "./oracle.ts";
 import { releaseTest } from "../../support/tiers.ts";

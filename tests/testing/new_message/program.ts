@@ -11,8 +11,8 @@ import {
   readRecording,
   replayRecords,
 } from "../../../effects/replay/recording/mod.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { decodePeerMessage, encode, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 
 export interface Outcome {

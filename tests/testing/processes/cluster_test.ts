@@ -3,8 +3,8 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { fileURLToPath } from "node:url";
-import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
 import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";

@@ -1,6 +1,6 @@
 // The proxies between nodes forward, drop and delay bytes per direction.
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
-import { type Cancel, type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { type Cancel, type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
 import { identifySender, ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { beginFrame, endFrame, Writer } from "../../../effects/runtime/wire/mod.ts";
 import { writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";

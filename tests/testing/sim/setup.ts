@@ -1,6 +1,6 @@
 /** A counter, plans and minimal clients for testing the simulator itself. */
 import * as E from "fp-ts/lib/Either.js";
-import type { Random } from "../../../effects/runtime/random/random.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
 import { CALM, type Faults } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";

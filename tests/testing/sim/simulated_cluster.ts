@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../effects/kv/mod.ts";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { MemoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";

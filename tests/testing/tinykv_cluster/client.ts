@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ColumnFamily, KvAnswer, KvCommand, KvQuery, KvReply, Pair } from "../../../effects/kv/mod.ts";
 import type { Status } from "../../../effects/runtime/node/contract/raft_node.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { FailedOutcome } from "../../../effects/testing/sim/clients/requests.ts";
 import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import type { StoreClient } from "./scripts.ts";

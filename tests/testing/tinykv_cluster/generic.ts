@@ -1,6 +1,6 @@
 // TinyKV's GenericTest: clients write their own keys through rounds of faults, then verify them.
 import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { Client } from "./client.ts";
 import { ELECTION_MS, seeds, withCluster } from "./setup.ts";

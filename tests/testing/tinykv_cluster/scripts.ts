@@ -5,7 +5,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ColumnFamily } from "../../../effects/kv/mod.ts";
 import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { right } from "../../support/either.ts";
 
 /** A retrying client that can also read a node's local state. */

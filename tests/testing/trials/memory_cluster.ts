@@ -6,12 +6,12 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { OwnedCluster } from "../../../effects/cli/testing/torture.ts";
-import type { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
+import type { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/mod.ts";
 import type { Connection } from "../../../effects/testing/trials/cluster.ts";
 import { Links } from "../../../effects/testing/trials/links.ts";
-import { wait } from "../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
 import { Store } from "../history/store.ts";
 

@@ -1,7 +1,7 @@
 // The parts of `torture`: request generation, reply parsing, durability checks and options.
 import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
 import type { TortureOptions } from "../../../effects/cli/testing/options.ts";
-import { orThrow } from "../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../effects/base/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";
 import {
   outcomeOf,
@@ -10,7 +10,7 @@ import {
   type RespOutcome,
   toRedisCommand,
 } from "../../../effects/testing/processes/resp_client.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";

@@ -7,7 +7,7 @@ import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { torture } from "../../../effects/cli/testing/torture.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { decodeHistory, type Operation } from "../../../effects/testing/history/mod.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";

@@ -16,7 +16,7 @@ import {
 import type { BatchResponse } from "../../../../core/host/forwarding/protocol.ts";
 import { isProbablyRemoved, routeOf } from "../../../../core/host/forwarding/route.ts";
 import type { PeerMessage, Ticket } from "../../../../core/message.ts";
-import { randomName, systemRandom } from "../../../runtime/random/random.ts";
+import { randomName, systemRandom } from "../../../base/random/random.ts";
 import type { Driver } from "../driver.ts";
 import { FAILURES } from "../failures.ts";
 import type { Network } from "../network.ts";

@@ -1,5 +1,5 @@
 // Sorted sets: unions, intersections and differences. A plain set counts as having the score 1.
-import { compareBytes } from "../../../runtime/bytes.ts";
+import { compareBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../../engine/errors.ts";

@@ -1,6 +1,6 @@
 // Sorted sets: adding, looking up and popping members.
 import type { Bytes } from "../../../../core/entry.ts";
-import { compareBytes } from "../../../runtime/bytes.ts";
+import { compareBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../../engine/errors.ts";

@@ -1,6 +1,6 @@
 // Sorted sets: ranges by rank, score and member.
 import type { Bytes } from "../../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
 import { asLatin1, parseDouble } from "../../engine/words.ts";

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../../../runtime/http/http_problem.ts";
 import { both, enumParameter, parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
-import { exactly } from "../../../runtime/input/json.ts";
+import { exactly } from "../../../base/input/json.ts";
 import { callNode } from "../../../runtime/monitor/service.ts";
 import type { MemberChanges, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";

@@ -10,7 +10,7 @@ import { type Awaitable, badRequest, type HttpProblem, problem } from "../../../
 import { both, enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
 import { readOptions, writeOptions } from "../../../runtime/http/front_end.ts";
-import { exactly } from "../../../runtime/input/json.ts";
+import { exactly } from "../../../base/input/json.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";

@@ -18,7 +18,7 @@ import * as t from "io-ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
 import { both } from "../../../runtime/http/query_string.ts";
-import { exactly, integerBetween } from "../../../runtime/input/json.ts";
+import { exactly, integerBetween } from "../../../base/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Executed, Expectation, TransactionStep } from "../../machine/command.ts";
 import { type Call, type HttpResult, proposeIfSupported, throwUnexpectedReply } from "../call.ts";

@@ -1,7 +1,7 @@
 // The `redis` library.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
-import type { LogLevel } from "../../../runtime/logging/logger.ts";
+import type { LogLevel } from "../../../base/logging/logger.ts";
 import { asLatin1, asText, formatDouble, fromLatin1 } from "../../engine/words.ts";
 import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
 import { complete, isSteps, type Work } from "../../engine/steps.ts";

@@ -9,7 +9,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { wait } from "../../../runtime/clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import { hasLostMajority } from "../../../runtime/node/contract/leaderless.ts";
 import type { MemberStatus, Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";

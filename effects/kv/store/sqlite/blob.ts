@@ -1,6 +1,6 @@
 // Helpers for the byte arrays that pass through SQLite.
 import type { Bytes } from "../../../../core/entry.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 
 const EMPTY: Bytes = new Uint8Array(1).subarray(1);
 

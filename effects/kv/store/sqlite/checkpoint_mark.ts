@@ -23,9 +23,9 @@
 // sum of the database's `schema_version` and its `user_version`, which counts commits.
 import fs from "node:fs";
 import { dirname } from "node:path";
-import { isMissing } from "../../../runtime/disk/unlinked.ts";
+import { isMissing } from "../../../base/disk/unlinked.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { renameFile } from "../../../runtime/platform/fsync.ts";
+import { renameFile } from "../../../base/platform/fsync.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";
 import { firstUnused, overwrite } from "./database_files.ts";

@@ -8,9 +8,9 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { volumeSpace } from "../../../runtime/disk/volume.ts";
-import { spaceLimitOf, withSpaceCause } from "../../../runtime/input/no_space.ts";
-import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
+import { volumeSpace } from "../../../base/disk/volume.ts";
+import { spaceLimitOf, withSpaceCause } from "../../../base/input/no_space.ts";
+import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { PAGE_BYTES } from "./schema.ts";
 
 /** SQLite never writes this page, and on Windows its locks there forbid it. */

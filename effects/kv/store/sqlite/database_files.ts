@@ -10,12 +10,12 @@ import fs, { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node
 import { dirname } from "node:path";
 import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
-import { isMissing } from "../../../runtime/disk/unlinked.ts";
-import { makeDirectory } from "../../../runtime/input/data_dir.ts";
-import { isForbidden } from "../../../runtime/input/file_error.ts";
-import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
-import { fsyncDirectory, fsyncFile, renameFile } from "../../../runtime/platform/fsync.ts";
-import { mayRead } from "../../../runtime/platform/permissions.ts";
+import { isMissing } from "../../../base/disk/unlinked.ts";
+import { makeDirectory } from "../../../base/input/data_dir.ts";
+import { isForbidden } from "../../../base/input/file_error.ts";
+import { withSpareFiles } from "../../../base/platform/spare_files.ts";
+import { fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
+import { mayRead } from "../../../base/platform/permissions.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { headerOf, withFile } from "./wal_file.ts";
 

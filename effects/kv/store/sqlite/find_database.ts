@@ -11,9 +11,9 @@
 // If two are still equal, the store refuses to start.
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
-import { isMissing } from "../../../runtime/disk/unlinked.ts";
+import { isMissing } from "../../../base/disk/unlinked.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { readMark } from "./checkpoint_mark.ts";
 import {

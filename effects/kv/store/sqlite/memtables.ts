@@ -3,7 +3,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { hashKey, Memtable } from "./memtable.ts";
-import { compareBytes } from "../../../runtime/bytes.ts";
+import { compareBytes } from "../../../base/bytes.ts";
 import type { Pair } from "../pair.ts";
 
 /** A key range that is known to hold no live key. A null `end` means the end of the family. */

@@ -2,8 +2,8 @@
 // allocation per row would cost more than reading it.
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
-import { compareBytes } from "../../../runtime/bytes.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { compareBytes } from "../../../base/bytes.ts";
+import { isInstance } from "../../../base/realm.ts";
 import { blob } from "./blob.ts";
 import { successor } from "./pair_reader.ts";
 import { corruptTable, tableName, verifiedValue } from "./row_checksum.ts";

@@ -1,7 +1,7 @@
 // Verified point reads and scans on one table.
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
-import { compareBytes, equalBytes } from "../../../runtime/bytes.ts";
+import { compareBytes, equalBytes } from "../../../base/bytes.ts";
 import type { Pair } from "../pair.ts";
 import { blob } from "./blob.ts";
 import { corruptTable, tableName, verifiedKey, verifiedValue } from "./row_checksum.ts";

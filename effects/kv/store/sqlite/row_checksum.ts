@@ -5,10 +5,10 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { describeNeed, type ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { withAccessAdvice } from "../../../runtime/input/file_error.ts";
-import { NO_SPACE, spaceLimitOf } from "../../../runtime/input/no_space.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { withAccessAdvice } from "../../../base/input/file_error.ts";
+import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import { isInstance } from "../../../base/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";

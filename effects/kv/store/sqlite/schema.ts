@@ -2,10 +2,10 @@
 // version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
-import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
+import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
-import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { SQLITE_FULL_FSYNC } from "../../../base/platform/fsync.ts";
+import { isInstance } from "../../../base/realm.ts";
 import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";

@@ -1,6 +1,6 @@
 // Sorts a memtable's records by key, so that a flush touches each database page once.
 import type { Bytes } from "../../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 
 /** The family byte of a record that a later record replaces. */

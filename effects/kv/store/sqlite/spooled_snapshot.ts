@@ -4,7 +4,7 @@
 // and later commits cannot change them.
 import { closeSync, mkdirSync, openSync, readSync, rmdirSync, unlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { isMissing } from "../../../runtime/disk/unlinked.ts";
+import { isMissing } from "../../../base/disk/unlinked.ts";
 import { StoreFailure } from "../store.ts";
 
 export class SpooledSnapshot {

@@ -1,7 +1,7 @@
 // Reads SQLite's write-ahead log (WAL) and database header without SQLite. The formats are described at
 // https://sqlite.org/fileformat2.html.
 import fs from "node:fs";
-import { withSpareFiles } from "../../../runtime/platform/spare_files.ts";
+import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 
 export const WAL_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;

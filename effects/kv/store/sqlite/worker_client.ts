@@ -4,7 +4,7 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { type Transferable, Worker } from "node:worker_threads";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
-import { mayRead } from "../../../runtime/platform/permissions.ts";
+import { mayRead } from "../../../base/platform/permissions.ts";
 import { StoreFailure } from "../store.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.
 import { MODULE_URL, serveAt } from "./sqlite_worker.ts";

@@ -3,7 +3,7 @@
 // Each mistake in counting would add certain followers to the replicas. It is possible if the leader had received their
 // responses when it committed, and if the leaders of the run do not otherwise behave as if it were absent.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { type BugId, type Suspect, suspect, unless } from "./bugs.ts";
 import { endOf, highest, type History, isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./history.ts";

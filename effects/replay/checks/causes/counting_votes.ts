@@ -4,7 +4,7 @@
 // enough of them when it began to lead. All nodes run the same code, so the mistake must also explain every other
 // election that was won too early, and must not have won one that was lost.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { type BugId, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
 import {
   hasRealTerm,

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Append, InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { isNewer } from "../safety/leader_logs.ts";
 
 /** A message as its log gives it, once for each copy that arrives. */

@@ -5,8 +5,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
 import { durationInWords } from "../../../runtime/findings/describe_finding.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import { groupBy } from "../../../base/group_by.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import { type Cause, diagnose, type Diagnosis, possibleIf, provenIf } from "../diagnosis.ts";
 
 /** The last step of a process. `at` is its line or number. */

@@ -6,7 +6,7 @@ import type { Append, InstallSnapshot, Message } from "../../../../core/message.
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Shell } from "../../../json/shell_marks.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import { many } from "../../common/describe.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { type Cause, diagnose, type Diagnosis, possibleIf } from "../diagnosis.ts";

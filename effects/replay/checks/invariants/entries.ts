@@ -1,7 +1,7 @@
 // Comparing and formatting log entries.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId } from "../../../../core/entry.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 import { hexadecimal, sameHash } from "../../recording/hash.ts";
 import { LeftOut, payloadHash } from "../../recording/payload.ts";
 

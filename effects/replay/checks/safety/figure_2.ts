@@ -15,7 +15,7 @@ import type { Node } from "../../../../core/node.ts";
 import { DEFAULT_OPTIONS } from "../../../../core/options.ts";
 import { bootstrap } from "../../../../core/start.ts";
 import { step as reduce } from "../../../../core/step.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
 import { addressed } from "../../common/describe.ts";
 import { describePosition, isNewer } from "./leader_logs.ts";

@@ -7,7 +7,7 @@ import type { Message, PeerMessage, Persisted, Tick } from "../../../../core/mes
 import type { Node } from "../../../../core/node.ts";
 import { whyNoVote } from "../../../../core/vote.ts";
 import { isObject } from "../../../json/struct.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 import { differencesOf } from "../../common/difference.ts";
 import { isSelfAddressed } from "../../common/message_origin.ts";
 import type { Reducer } from "../../recording/run.ts";

@@ -4,7 +4,7 @@
 // such as idle ticks and all but the latest commands. Each guess costs one play, and most of them remove most actions.
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import type { Reducer } from "../../recording/run.ts";
 import { partsOf, type Tries } from "../minimize.ts";
 import { nodeOf, type RunEvent, withFinalTicks } from "../run_events.ts";

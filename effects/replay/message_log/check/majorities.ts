@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Gap } from "../../checks/safety/gaps.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
 import { describeViolation } from "../../checks/safety/describe_violation.ts";
 import { MAJORITY_RULES } from "../../checks/safety/rules.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { listInWords } from "../../../runtime/words.ts";
+import { listInWords } from "../../../base/words.ts";
 import { positions } from "../../common/describe.ts";
 import { previewJson } from "../../../json/struct.ts";
 import { payload } from "../formats/native/dialect.ts";

@@ -1,7 +1,7 @@
 // Chooses the hints to show for each test, or for each group of a log without tests, and orders them by likelihood.
 import * as O from "fp-ts/lib/Option.js";
 import type { Shell } from "../../../json/shell_marks.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { adviseOnEmptyNode, adviseUserOf } from "../../checks/deployment/advice.ts";
 import { describeDiagnosis } from "../../checks/diagnosis.ts";
 import type { Deviation, DeviationKind } from "../../checks/safety/figure_2.ts";

@@ -8,7 +8,7 @@ import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { capital } from "../../../runtime/words.ts";
+import { capital } from "../../../base/words.ts";
 import { type Check, type HostView, Violation } from "../../checks/check.ts";
 import { queuesEnd } from "../../checks/invariants/bounds.ts";
 import { type Commits, CommittedTerms } from "../../checks/invariants/committed.ts";

@@ -7,7 +7,7 @@
 // - An invalid line is an error, unless the log starts with `raftfold: test NAME`, or with a message that has
 //   `candidateId` or `leaderId`. The whole log is then read as RPCs.
 import * as O from "fp-ts/lib/Option.js";
-import { BadInput } from "../../../runtime/input/bad_input.ts";
+import { BadInput } from "../../../base/input/bad_input.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";

@@ -1,7 +1,7 @@
 // Detects the kind of a recording from its first bytes. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../../core/entry.ts";
-import { describeOtherCompression } from "../../../runtime/input/gzip.ts";
-import { decodeLines } from "../../../runtime/input/text_lines.ts";
+import { describeOtherCompression } from "../../../base/input/gzip.ts";
+import { decodeLines } from "../../../base/input/text_lines.ts";
 import { FORMATS, startsWithMagic } from "../../../runtime/wire/version.ts";
 import { isEtcdHeader } from "../../etcd/translate.ts";
 import { HEADER_FIELD } from "../../recording/read_jsonl.ts";

@@ -1,10 +1,10 @@
 // Detects the kind of a recording file from its content, not its name.
 import { stat } from "node:fs/promises";
 import type { Bytes } from "../../../../core/entry.ts";
-import { readChunks, readFirstBytes } from "../../../runtime/input/file_chunks.ts";
-import { isGzip } from "../../../runtime/input/gzip.ts";
-import { readLines } from "../../../runtime/input/reader.ts";
-import { isBlank } from "../../../runtime/input/text_lines.ts";
+import { readChunks, readFirstBytes } from "../../../base/input/file_chunks.ts";
+import { isGzip } from "../../../base/input/gzip.ts";
+import { readLines } from "../../../base/input/reader.ts";
+import { isBlank } from "../../../base/input/text_lines.ts";
 import { isHeaderLine, recordedHeaderStart } from "../formats/native/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "./content_kind.ts";
 import { EXACT_MARKER } from "../formats/native/marker.ts";

@@ -6,7 +6,7 @@
 // and is reported. The symptoms come from the same watchers that would later blame the host.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isSelfAddressed } from "../../common/message_origin.ts";
 import { Membership } from "../fold/host_contract/membership.ts";

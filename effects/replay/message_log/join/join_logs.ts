@@ -3,7 +3,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { lastUpTo } from "../../common/binary_search.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { isFromPeer } from "../../common/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";

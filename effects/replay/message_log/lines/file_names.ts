@@ -1,5 +1,5 @@
 // What the names of log files say: which were rotated from the same file, and in which order.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { pushTo } from "../../common/push_to.ts";
 import type { LogPart } from "./saved_log.ts";
 

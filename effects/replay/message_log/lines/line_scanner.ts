@@ -2,7 +2,7 @@
 // and spread over several lines. The checksum decides whether a line was found whole, so nothing here knows any
 // logger.
 import * as O from "fp-ts/lib/Option.js";
-import { splitLines } from "../../../runtime/input/text_lines.ts";
+import { splitLines } from "../../../base/input/text_lines.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
 import { withoutColors } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";

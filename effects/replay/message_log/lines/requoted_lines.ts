@@ -1,5 +1,5 @@
 // Reads a numbered line that a pretty-printer or a file format has quoted unlike JSON. The checksum confirms the result.
-import { splitLines } from "../../../runtime/input/text_lines.ts";
+import { splitLines } from "../../../base/input/text_lines.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
 import { type NumberedLine, readExact } from "../formats/native/marker.ts";
 

@@ -11,8 +11,8 @@
 //
 // Where a step finds that something is missing, it passes on an interruption instead.
 import * as O from "fp-ts/lib/Option.js";
-import { withoutEscapes } from "../../../runtime/input/text_decoder.ts";
-import { splitLines } from "../../../runtime/input/text_lines.ts";
+import { withoutEscapes } from "../../../base/input/text_decoder.ts";
+import { splitLines } from "../../../base/input/text_lines.ts";
 import { timeOf, TIMESTAMP } from "../formats/foreign/timestamp.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
 import { endsLikeRecordedHeader, isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../formats/native/log_line.ts";

@@ -1,7 +1,7 @@
 // Finds the causes of a log's violations, from the history of the events around each.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { type BugId, type Suspect, suspect } from "../../checks/causes/bugs.ts";
 import { suspectsOf } from "../../checks/causes/diagnose_violation.ts";
 import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/causes/history.ts";

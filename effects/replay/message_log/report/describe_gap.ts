@@ -1,5 +1,5 @@
 // The wording of each gap in a log, and the change to the logging that closes it.
-import { nodesInWords } from "../../../runtime/words.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import type { Gap, GapKind } from "../../checks/safety/gaps.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 

@@ -1,5 +1,5 @@
 // Reads the saved logs once more, for the text of the lines that a report quotes.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { detached } from "../events/log_event.ts";
 import type { CombinedFiles } from "../join/combine_files.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";

@@ -1,5 +1,5 @@
 // What the check of a log has found, as data. `report.ts` turns it into English, and nothing reads that English back.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { type Diagnosis, NO_DIAGNOSIS } from "../../checks/diagnosis.ts";
 import type { SkippedRules } from "../../checks/safety/gaps.ts";
 import { COMPLETE_LOG_RULES, type SafetyRule } from "../../checks/safety/rules.ts";

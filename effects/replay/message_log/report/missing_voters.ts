@@ -1,6 +1,6 @@
 // Names the stated voters whose files are missing from another Raft's run with one file per node.
 import type { NodeId } from "../../../../core/entry.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import type { Note } from "../events/notes.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";

@@ -1,6 +1,6 @@
 // Says what the readers have left out of a run's files, or have read only in part.
 import { previewJson } from "../../../json/struct.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { many } from "../../common/describe.ts";
 import type { ParsedLog } from "../check/checked_log.ts";
 import { describeCut } from "../classify/choose_reader.ts";

@@ -1,7 +1,7 @@
 // The result of checking a message log, and its text form.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
-import { listInWords } from "../../../runtime/words.ts";
+import { groupBy } from "../../../base/group_by.ts";
+import { listInWords } from "../../../base/words.ts";
 import { Narrator, type Sentence } from "../../common/sentence.ts";
 import {
   COMPLETE_LOG_RULES,

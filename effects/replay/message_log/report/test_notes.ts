@@ -1,5 +1,5 @@
 // What a report says about tests that share an output.
-import { listInWords } from "../../../runtime/words.ts";
+import { listInWords } from "../../../base/words.ts";
 import { many } from "../../common/describe.ts";
 import type { CheckedGroup, LogLines } from "../check/checked_log.ts";
 import type { Note } from "../events/notes.ts";

@@ -1,6 +1,6 @@
 // A collector mixes the lines of several processes in an order of its own, so they are merged by cause. A single program
 // can print similar prefixes, such as `n2 | `. Its lines are in their true order, and merging them can hide a violation.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import type { CheckedLog, ParsedLog } from "../check/checked_log.ts";
 import { checkEvents } from "../check/check_log.ts";
 import type { Note } from "../events/notes.ts";

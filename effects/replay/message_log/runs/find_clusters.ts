@@ -11,7 +11,7 @@
 // - A later file of a node continues its run only if it starts from a stored state, and not if several nodes' files
 //   start with other entries than those nodes had committed.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";

@@ -5,7 +5,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";

@@ -2,7 +2,7 @@
 // lines could make a process of one seem to belong to the other.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import type { Life, Outline } from "./outline.ts";
 import { groupOf, isEmpty } from "../parse/process_log.ts";
 import { haveRunTogether, inOrderOfStarts, orderOfProcesses, precedes } from "./process_order.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";

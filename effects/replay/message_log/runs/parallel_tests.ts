@@ -4,7 +4,7 @@
 // Checking recorders alone would hide a violation between the processes of one test. So that counts as a complete check
 // only if no message passes between them, and each follows a test's line of its own.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";

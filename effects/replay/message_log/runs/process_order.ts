@@ -1,5 +1,5 @@
 // Orders the processes of a node whose lines are numbered: by time, or else by their places in the files.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { DisjointSets } from "../../common/disjoint_sets.ts";
 import { pushTo } from "../../common/push_to.ts";
 import { compareStarts, isUnbroken } from "./stored_states.ts";

@@ -1,6 +1,6 @@
 // Gives each recorder of tests that have run in parallel its own runs.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { isStatement } from "../events/statements.ts";
 import type { TestSpans } from "../parse/numbered/test_spans.ts";
 import { groupOf, type JoinHooks, type ProcessLog, type ProcessLogs, truncatedAt } from "../parse/process_log.ts";

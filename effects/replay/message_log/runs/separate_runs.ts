@@ -4,7 +4,7 @@
 // that votes twice. So if a file breaks a rule only when it is joined with older or newer files, all are checked apart.
 // The check is then incomplete, and names the rule. They are also checked apart if joining them would hide a violation,
 // or if they cannot be read together. The report always says why.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { rotationsIn } from "../lines/file_names.ts";
 import type { FoundLogs } from "./rotation.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";

@@ -1,6 +1,6 @@
 // Splits the log of a recorder that several tests have shared, so that each part resembles the log of another process.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { pushTo } from "../../common/push_to.ts";

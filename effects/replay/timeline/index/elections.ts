@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage, RequestPreVote, RequestVote } from "../../../../core/message.ts";
 import type { RoleChangeReason } from "../../../../core/outbox.ts";
 import { type WhyNoVote, whyNoVote } from "../../../../core/vote.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { describeNoVote, position, whyVoteIgnored } from "../../common/describe.ts";
 import type { Delivery, Timeline } from "../timeline.ts";

@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { ForwardedReadIndex, Message, ReadIndex } from "../../../../core/message.ts";
 import type { Node, ReadRequest } from "../../../../core/node.ts";
 import type { Effect, RejectReason } from "../../../../core/outbox.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 import type { Timeline } from "../timeline.ts";
 import { firstStepOf, type RouteEnd, type Submission, submissionOf, traceRoutes } from "./requests.ts";
 import { findLaterStep } from "./runs.ts";

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { lengthOf, type Span } from "../../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
 import {
   findStep,

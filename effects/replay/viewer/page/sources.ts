@@ -1,7 +1,7 @@
 // Reads served recordings and local files as sources for a timeline.
 import type { Bytes } from "../../../../core/entry.ts";
-import { isGzip } from "../../../runtime/input/gzip.ts";
-import { decodeLines, isBlank, TextLines, type TextLinesOptions } from "../../../runtime/input/text_lines.ts";
+import { isGzip } from "../../../base/input/gzip.ts";
+import { decodeLines, isBlank, TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
 import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../message_log/classify/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";

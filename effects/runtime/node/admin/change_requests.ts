@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type ConfigurationIds, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { wait } from "../../clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { Confirmation } from "../forming/confirmation.ts";
 import { configurationAfter, isInEffect } from "../forming/membership.ts";

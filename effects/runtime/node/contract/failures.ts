@@ -1,7 +1,7 @@
 // Why a node did not start or has stopped, and what its operator should do about it.
 import type { FaultReason } from "../../../../core/outbox.ts";
 import type { StartError } from "../../../../core/start.ts";
-import { Problem, reasonOf, recognizeAcrossCopies } from "../../problem.ts";
+import { Problem, reasonOf, recognizeAcrossCopies } from "../../../base/problem.ts";
 import { type StorageError, StorageFailure } from "../../storage/storage.ts";
 import type { StopReason } from "./raft_node.ts";
 

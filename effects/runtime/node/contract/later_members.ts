@@ -3,7 +3,7 @@
 // An object that was written for an earlier release may have a field of its own with such a name, as a table that
 // counts its rows has a `size`. Such objects enter through the functions below, which hide a field that has another
 // type than the member. A user's method of the same name looks like ours, so new members use symbols as keys.
-import type { Clock } from "../../clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import { type MemberFilter, method, objectWith, withoutCollisions } from "../../own_fields.ts";
 import type { Durability, StateMachine } from "./state_machine.ts";
 import type { OpenStorage, Storage } from "../../storage/storage.ts";

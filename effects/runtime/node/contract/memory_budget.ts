@@ -1,7 +1,7 @@
 // Divides one memory budget among a node's log, store and buffers.
 import { readFileSync } from "node:fs";
 import process from "node:process";
-import { cgroupMemoryLimit } from "../../platform/cgroup.ts";
+import { cgroupMemoryLimit } from "../../../base/platform/cgroup.ts";
 
 const MIB = 2 ** 20;
 

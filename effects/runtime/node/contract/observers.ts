@@ -1,6 +1,6 @@
 // The settings through which a program observes its node. An exception from one of them does not reach the node.
-import { contain, containMethods, logFailureOnce } from "../../logging/contain.ts";
-import type { Logger } from "../../logging/logger.ts";
+import { contain, containMethods, logFailureOnce } from "../../../base/logging/contain.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
 import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Meters, Recorder } from "./settings.ts";
 

@@ -3,14 +3,29 @@
 // Released programs rely on these outcomes, so a row never becomes stricter for a value that has worked.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { systemClock } from "../../clock/clock.ts";
-import { containLogger } from "../../logging/contain.ts";
-import { counterOf } from "../../logging/recurring.ts";
-import { errorLogger } from "../../logging/writers.ts";
-import { decodeOptions, loggerOf, type OptionRow, type OptionTable, plainOptions } from "../../options/decode.ts";
-import { BOOLEAN, FUNCTION, hasMethod, isFunction, LOGGER, nullable, OPT_IN, satisfying } from "../../options/types.ts";
-import { reasonOf } from "../../problem.ts";
-import { systemRandom } from "../../random/random.ts";
+import { systemClock } from "../../../base/clock/clock.ts";
+import { containLogger } from "../../../base/logging/contain.ts";
+import { counterOf } from "../../../base/logging/recurring.ts";
+import { errorLogger } from "../../../base/logging/writers.ts";
+import {
+  decodeOptions,
+  loggerOf,
+  type OptionRow,
+  type OptionTable,
+  plainOptions,
+} from "../../../base/options/decode.ts";
+import {
+  BOOLEAN,
+  FUNCTION,
+  hasMethod,
+  isFunction,
+  LOGGER,
+  nullable,
+  OPT_IN,
+  satisfying,
+} from "../../../base/options/types.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import { systemRandom } from "../../../base/random/random.ts";
 import { StartFailure } from "./failures.ts";
 import { MIN_MEMORY_BYTES } from "./memory_budget.ts";
 

@@ -5,7 +5,7 @@ import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import type { FaultReason, RejectReason, RoleChangeReason, RoleName } from "../../../../core/outbox.ts";
-import type { DiskSpace } from "../../disk/disk.ts";
+import type { DiskSpace } from "../../../base/disk/disk.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { Address, Incarnation, SnapshotFile, StorageError } from "../../storage/storage.ts";
 import type { JobStatus } from "./job_status.ts";

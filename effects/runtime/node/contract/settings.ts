@@ -7,11 +7,11 @@ import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { NODE_OPTIONS, type Options, options, type OptionsError } from "../../../../core/options.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
-import type { Clock } from "../../clock/clock.ts";
-import type { Logger } from "../../logging/logger.ts";
-import { isInstance } from "../../realm.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
+import { isInstance } from "../../../base/realm.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
-import type { Random } from "../../random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { SessionLimits } from "../../session/sessions.ts";
 import type { Address, Storage } from "../../storage/storage.ts";
 import type { NodeTracer } from "../../telemetry/trace.ts";
@@ -19,8 +19,8 @@ import type { Transport } from "../../transport/transport.ts";
 import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
 import type { StateMachine } from "./state_machine.ts";
-import { type OptionTable, withDefaults } from "../../options/decode.ts";
-import { formatValue } from "../../options/format_value.ts";
+import { type OptionTable, withDefaults } from "../../../base/options/decode.ts";
+import { formatValue } from "../../../base/options/format_value.ts";
 import { NODE_SETTINGS } from "./option_table.ts";
 
 /**

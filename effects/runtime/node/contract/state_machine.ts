@@ -1,7 +1,7 @@
 // The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
-import { Problem, recognizeAcrossCopies } from "../../problem.ts";
+import { Problem, recognizeAcrossCopies } from "../../../base/problem.ts";
 import type { SystemRecord } from "../../session/system_record.ts";
 
 export type { SystemRecord };

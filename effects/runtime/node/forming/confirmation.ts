@@ -8,8 +8,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { EMPTY_PROPOSAL, type NodeId } from "../../../../core/entry.ts";
-import { withAnySignal } from "../../abortable.ts";
-import { wait } from "../../clock/clock.ts";
+import { withAnySignal } from "../../../base/abortable.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import type { MemberChanges, WhyRejected } from "../contract/raft_node.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import { leaderOf, type NodeContext } from "../state/engine.ts";

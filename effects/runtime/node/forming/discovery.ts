@@ -12,11 +12,11 @@ import type { Probe, ProbeResult } from "../../../../core/forming/probe.ts";
 import { type Config, type Forming, idle } from "../../../../core/forming/state.ts";
 import { listedFounders } from "../../../../core/forming/search.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
-import { type Clock, dateOf, systemClock, wait } from "../../clock/clock.ts";
+import { type Clock, dateOf, systemClock, wait } from "../../../base/clock/clock.ts";
 import { adaptOpenTransport, adaptStorage } from "../contract/later_members.ts";
-import { errorLogger } from "../../logging/writers.ts";
-import { type Logger, silentLogger } from "../../logging/logger.ts";
-import { type Random, randomName, systemRandom } from "../../random/random.ts";
+import { errorLogger } from "../../../base/logging/writers.ts";
+import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
+import { type Random, randomName, systemRandom } from "../../../base/random/random.ts";
 import type { Address, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
 import { DISCOVERING } from "../../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
@@ -28,8 +28,8 @@ import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } 
 import { LONG_WAIT_MS } from "./node_forming.ts";
 import { placeOf, raiseTerm } from "./start_over.ts";
 import { describeWait, explainWait, startFailure } from "./wording.ts";
-import { LOGGER_OPTION } from "../../options/common_rows.ts";
-import { decodeOrThrow } from "../../options/decode.ts";
+import { LOGGER_OPTION } from "../../../base/options/common_rows.ts";
+import { decodeOrThrow } from "../../../base/options/decode.ts";
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {

@@ -8,7 +8,7 @@ import type { Address } from "../../../../core/forming/addresses.ts";
 import { MAX_TERM } from "../../../../core/forming/fences.ts";
 import type { Contact } from "../../../../core/forming/observation.ts";
 import type { Probe, ProbeAnswer, ProbeRequest, ProbeResult, Visit } from "../../../../core/forming/probe.ts";
-import type { Clock } from "../../clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 import { byNode, NATURAL, parseJson } from "../state/cluster_record.ts";
 import { clusterOf, ROSTER } from "../state/metadata.ts";

@@ -19,7 +19,7 @@ import {
 } from "../../../../core/forming/voters.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { Leader } from "../../../../core/node.ts";
-import { wait } from "../../clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { parseAddress, parseReachable } from "../../transport/address.ts";
 import type { ClusterGuard } from "../peers/admission.ts";

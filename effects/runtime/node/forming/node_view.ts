@@ -5,7 +5,7 @@ import { isJoint, isVoter } from "../../../../core/configuration.ts";
 import { type Bytes, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { MemberView, View } from "../../../../core/forming/observation.ts";
 import type { Roster } from "../../../../core/forming/probe.ts";
-import { randomName } from "../../random/random.ts";
+import { randomName } from "../../../base/random/random.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { StateReader } from "../peers/record_updates.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Entry, isConfChange, type NodeId } from "../../../../core/entry.ts";
-import { type Clock, dateOf } from "../../clock/clock.ts";
+import { type Clock, dateOf } from "../../../base/clock/clock.ts";
 import { isStamped, readStamp, type Stamped } from "../../session/stamp.ts";
 import type { Found, OpenStorage } from "../../storage/storage.ts";
 import { type NodeMetadata, saveMetadata } from "../state/metadata.ts";

@@ -1,7 +1,7 @@
 // Warns if a node's address is a wildcard such as 0.0.0.0. That works on one machine, so it cannot be refused.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Logger } from "../../logging/logger.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
 import type { Address } from "../../storage/storage.ts";
 import { isWildcard, splitAddress } from "../../transport/address.ts";
 

@@ -12,8 +12,8 @@ import { isFit } from "../../../../core/campaign.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { ABORT_GRACE_MS } from "../../../../core/leadership/claim.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
-import { type Instant, instantOf } from "../../clock/clock.ts";
-import { summarizeError } from "../../logging/error_fields.ts";
+import { type Instant, instantOf } from "../../../base/clock/clock.ts";
+import { summarizeError } from "../../../base/logging/error_fields.ts";
 import {
   CONNECTIONS_CLOSED,
   type JobReport,

@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
 import type { ConnectedMember, LeadershipView, Leading, OtherVoter } from "../../../../core/leadership/view.ts";
 import type { Leader } from "../../../../core/node.ts";
-import { dateOf } from "../../clock/clock.ts";
+import { dateOf } from "../../../base/clock/clock.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";

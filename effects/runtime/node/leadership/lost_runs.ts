@@ -5,7 +5,7 @@
 // lost run. Nothing is written unless a process has died.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { instantOf } from "../../clock/clock.ts";
+import { instantOf } from "../../../base/clock/clock.ts";
 import { type LostRunsReport, MIN_REPEATS, RECENT_MS, recoveryMsAfter, RETENTION_MS } from "../contract/job_status.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";

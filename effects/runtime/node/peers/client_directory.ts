@@ -3,8 +3,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { limitRepeats } from "../../logging/repeats.ts";
-import { reasonOf } from "../../problem.ts";
+import { limitRepeats } from "../../../base/logging/repeats.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { ClusterGuard } from "./admission.ts";
 import { leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type NodeId, payloadSize } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../../../core/message.ts";
-import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 import { isForwarded } from "../../wire/message_table.ts";

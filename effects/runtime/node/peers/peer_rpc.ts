@@ -18,7 +18,7 @@ import { type Bytes, type EntryId, type NodeId, payloadSize, type Proposal } fro
 import type { LinkReport } from "../../../../core/leadership/links.ts";
 import type { Report, WorkReport } from "../../../../core/leadership/view.ts";
 import type { Tagged } from "../../../../core/message.ts";
-import { randomName } from "../../random/random.ts";
+import { randomName } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { WhyUnsent } from "../../transport/transport.ts";
 import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
@@ -39,7 +39,7 @@ import type {
   WhyRejected,
 } from "../contract/raft_node.ts";
 import { JobReport } from "../contract/job_status.ts";
-import type { DiskSpace } from "../../disk/disk.ts";
+import type { DiskSpace } from "../../../base/disk/disk.ts";
 
 /** Asks to append entries to the log. */
 export interface ProposeRequest extends Tagged<"Propose"> {

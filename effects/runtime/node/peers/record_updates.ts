@@ -3,7 +3,7 @@
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
-import { randomName } from "../../random/random.ts";
+import { randomName } from "../../../base/random/random.ts";
 import {
   isRedeclared,
   memberChange,

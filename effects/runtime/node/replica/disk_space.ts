@@ -31,7 +31,7 @@ import {
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
-import { isUnlinked } from "../../disk/unlinked.ts";
+import { isUnlinked } from "../../../base/disk/unlinked.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";

@@ -8,7 +8,7 @@ import {
   neededToStart,
 } from "../../../../core/disk/snapshots.ts";
 import type { Bytes, EntryId } from "../../../../core/entry.ts";
-import { spaceLimitOf } from "../../input/no_space.ts";
+import { spaceLimitOf } from "../../../base/input/no_space.ts";
 import { isDiskFull } from "../../storage/health.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { diskOf } from "../contract/disk_reserve.ts";

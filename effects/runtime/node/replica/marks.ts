@@ -17,7 +17,7 @@ import { beginReplay, checkNextMark, type Differs, isInDoubt, NO_MARKS } from ".
 import type { Replay } from "../../../../core/marks/replay.ts";
 import { afterHashing, initialSchedule, isMarkDue } from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
-import { reasonOf } from "../../problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { adapterHooksOf } from "../contract/adapter_hooks.ts";
 import type { StateMachine } from "../contract/state_machine.ts";
 import type { ClusterGuard } from "../peers/admission.ts";

@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { byIndex, compareSamples, groupsOf, type Hashes, type PeerDifference } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
-import { reasonOf } from "../../problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import { SUPPORTED_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";

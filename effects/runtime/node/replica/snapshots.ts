@@ -12,7 +12,7 @@ import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../cor
 import { listsMember } from "../../../../core/install_snapshot.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import { wait } from "../../clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import { isCorruption, isDiskFull } from "../../storage/health.ts";
 import {
   type OpenStorage,
@@ -31,9 +31,9 @@ import type { StateMachine } from "../contract/state_machine.ts";
 import { snapshotContents } from "../state/system_state.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { isUnlinked } from "../../disk/unlinked.ts";
-import type { LogFields } from "../../logging/logger.ts";
-import { reasonOf } from "../../problem.ts";
+import { isUnlinked } from "../../../base/disk/unlinked.ts";
+import type { LogFields } from "../../../base/logging/logger.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
 import { DELETE_UNINSTALLED, type WithDeleteUninstalled } from "../../storage/uninstalled_snapshots.ts";
 import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";

@@ -2,8 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
-import { withAnySignal } from "../../abortable.ts";
-import { type Clock, wait } from "../../clock/clock.ts";
+import { withAnySignal } from "../../../base/abortable.ts";
+import { type Clock, wait } from "../../../base/clock/clock.ts";
 import { encodeEnvelope } from "../../session/envelope.ts";
 import { deadlineOf } from "../state/engine.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, Session, WhyRejected } from "../contract/raft_node.ts";

@@ -1,8 +1,8 @@
 // The clock behind promises and leases. The rules are in `core/lease.ts`: the reducer knows how long the lease lasts as
 // of the last `TimeElapsed`, and this file measures the time since then.
 import { leaseMs } from "../../../../core/lease.ts";
-import type { Cancel } from "../../clock/clock.ts";
-import { DateJumps } from "../../clock/date_jumps.ts";
+import type { Cancel } from "../../../base/clock/clock.ts";
+import { DateJumps } from "../../../base/clock/date_jumps.ts";
 import type { LocalState } from "../peers/local_state.ts";
 import type { Engine, NodeContext } from "../state/engine.ts";
 

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { LeaseRead, Ticket, WitnessedRead } from "../../../../core/message.ts";
 import type { ReadReady, Rejected } from "../../../../core/outbox.ts";
 import { mayServeReads } from "../../../../core/read_index.ts";
-import { type Clock, turnTime } from "../../clock/clock.ts";
+import { type Clock, turnTime } from "../../../base/clock/clock.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { supports } from "../state/cluster_record.ts";
 import { deadlineOf, leaderOf, type NodeContext } from "../state/engine.ts";

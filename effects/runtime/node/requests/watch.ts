@@ -2,10 +2,10 @@
 // log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { abortable } from "../../abortable.ts";
-import { type Clock, TimeSlice, wait } from "../../clock/clock.ts";
-import type { Logger } from "../../logging/logger.ts";
-import { Problem } from "../../problem.ts";
+import { abortable } from "../../../base/abortable.ts";
+import { type Clock, TimeSlice, wait } from "../../../base/clock/clock.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
+import { Problem } from "../../../base/problem.ts";
 import { LogTime } from "../../session/log_time.ts";
 import type { SnapshotFile } from "../../storage/storage.ts";
 import type { ChangeHistory } from "./change_history.ts";

@@ -25,8 +25,8 @@ import {
   proposal,
 } from "../../../../core/entry.ts";
 import { decideWaits } from "../../../../core/writes/waiting.ts";
-import { equalBytes } from "../../bytes.ts";
-import type { Cancel, Clock } from "../../clock/clock.ts";
+import { equalBytes } from "../../../base/bytes.ts";
+import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { entryTagger } from "../../session/envelope.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";

@@ -15,8 +15,8 @@ import {
 } from "../../../../core/forming/handshake.ts";
 import type { Roster } from "../../../../core/forming/probe.ts";
 import type { GaveWay, Stored } from "../../../../core/forming/state.ts";
-import { Problem } from "../../problem.ts";
-import { type Random, randomName } from "../../random/random.ts";
+import { Problem } from "../../../base/problem.ts";
+import { type Random, randomName } from "../../../base/random/random.ts";
 import type { Address, Found, Identity, Incarnation, OpenStorage } from "../../storage/storage.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import {

@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Persisted } from "../../../../core/message.ts";
 import type { Persist } from "../../../../core/outbox.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
-import { reasonOf } from "../../problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { Engine, NodeContext } from "./engine.ts";
 import { hiddenBlockMs, type PauseDetector } from "./ticker.ts";
 

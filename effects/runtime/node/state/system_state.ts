@@ -2,7 +2,7 @@
 // is stored atomically with the state machine's writes and included in every snapshot.
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
-import { isInstance } from "../../realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
 import type { SystemRecord } from "../../session/system_record.ts";

@@ -7,9 +7,9 @@
 import { pausedPartMs } from "../../../../core/blocking.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
 import type { Tick } from "../../../../core/message.ts";
-import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
-import type { Random } from "../../random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Engine, NodeContext } from "./engine.ts";
 
 export interface TickerParts {

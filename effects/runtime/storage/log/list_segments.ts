@@ -1,6 +1,6 @@
 // Finds the log's segments among the files of a directory. A name proves nothing, because an operator's copy can have any
 // number, so each file's content must agree with its name.
-import { contentOf } from "../../disk/content_of.ts";
+import { contentOf } from "../../../base/disk/content_of.ts";
 import { hasMagic } from "../file_header.ts";
 import type { Folder } from "../folder.ts";
 import { endOfData, intactRecords, readSegmentHeader, SEGMENT_HEADER, segmentName, sequenceOf } from "./segment.ts";

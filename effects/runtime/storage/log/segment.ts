@@ -14,7 +14,7 @@ import { Reader } from "../../wire/reader.ts";
 import { FORMATS, type Version } from "../../wire/version.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readFileHeader, writeFileHeader } from "../file_header.ts";
-import type { DiskFile } from "../../disk/disk.ts";
+import type { DiskFile } from "../../../base/disk/disk.ts";
 import { ALIGNMENT, beginRecord, type FoundRecord, recordAt, sealRecord } from "./record.ts";
 import { WireError } from "../../wire/wire_error.ts";
 import type { Replay } from "./replay_records.ts";

@@ -13,7 +13,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { crc32 } from "node:zlib";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import type { DiskFile } from "../../disk/disk.ts";
+import type { DiskFile } from "../../../base/disk/disk.ts";
 import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
 import { decode, Reader } from "../../wire/reader.ts";
 import { readSnapshot, writeSnapshot } from "../../wire/snapshot.ts";

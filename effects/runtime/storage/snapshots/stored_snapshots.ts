@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, NO_BYTES, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import type { DiskFile } from "../../disk/disk.ts";
+import type { DiskFile } from "../../../base/disk/disk.ts";
 import type { Folder } from "../folder.ts";
 import { isCorruption, type StorageHealth } from "../health.ts";
 import {

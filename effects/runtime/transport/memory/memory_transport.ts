@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
-import { wait } from "../../clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import type { Address, SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
 import { decode, encode, readPeerMessage, writeMessage } from "../../wire/mod.ts";
 import { FORMATS } from "../../wire/version.ts";

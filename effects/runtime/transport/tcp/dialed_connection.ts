@@ -2,8 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { reasonOf } from "../../problem.ts";
-import type { Random } from "../../random/random.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection, type ConnectionService, pump } from "./connection.ts";
 import { dialFirst, HandshakeFailure, type Network, type Socket } from "./socket.ts";

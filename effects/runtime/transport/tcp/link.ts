@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { Cancel } from "../../clock/clock.ts";
+import type { Cancel } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { redialMs } from "../connection_watcher.ts";
 import type { Count, LinkState } from "../peer_state.ts";

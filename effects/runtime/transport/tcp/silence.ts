@@ -4,7 +4,7 @@
 // connection that a firewall has forgotten is silent too, and would cost an election. Only in that case does the peer
 // answer on a new connection.
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../clock/clock.ts";
+import { wait } from "../../../base/clock/clock.ts";
 import type { NodeLimits } from "../connection_watcher.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { PROBE_REFUSED } from "../refusal.ts";

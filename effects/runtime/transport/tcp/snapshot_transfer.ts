@@ -2,8 +2,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
-import { wait } from "../../clock/clock.ts";
-import { reasonOf } from "../../problem.ts";
+import { wait } from "../../../base/clock/clock.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
 import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
 import { type Connection, type ConnectionService, Keepalive } from "./connection.ts";

@@ -2,9 +2,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { LogFields, Logger } from "../../logging/logger.ts";
-import { limitRecentRepeats } from "../../logging/repeats.ts";
-import { randomName } from "../../random/random.ts";
+import type { LogFields, Logger } from "../../../base/logging/logger.ts";
+import { limitRecentRepeats } from "../../../base/logging/repeats.ts";
+import { randomName } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { FORMATS } from "../../wire/version.ts";
 import { type ConnectionWatcher, WATCH_CONNECTIONS, type WatchingHandler } from "../connection_watcher.ts";

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { constants, verify, X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { reasonOf } from "../../problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 
 /**
  * The DNS subject alternative name that the certificate of node `id` must contain.

@@ -18,11 +18,11 @@ import {
   type TLSSocket,
 } from "node:tls";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Cancel, Clock } from "../../clock/clock.ts";
-import { nameOf, readPem } from "../../input/text_file.ts";
-import { type Logger, silentLogger } from "../../logging/logger.ts";
-import { keepAccepting } from "../../platform/keep_accepting.ts";
-import { reasonOf } from "../../problem.ts";
+import type { Cancel, Clock } from "../../../base/clock/clock.ts";
+import { nameOf, readPem } from "../../../base/input/text_file.ts";
+import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
+import { keepAccepting } from "../../../base/platform/keep_accepting.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { isWildcard } from "../address.ts";
 import { TLS_FAILURE } from "../refusal.ts";

@@ -3,9 +3,9 @@
 // One node at a time, a candidate or a leader, is connected to some of its peers. A partition holds back all other
 // messages, and a later move may deliver them.
 import { many } from "../../../replay/common/describe.ts";
-import type { Cancel } from "../../../runtime/clock/clock.ts";
-import { groupBy } from "../../../runtime/group_by.ts";
-import { nodesInWords } from "../../../runtime/words.ts";
+import type { Cancel } from "../../../base/clock/clock.ts";
+import { groupBy } from "../../../base/group_by.ts";
+import { nodesInWords } from "../../../base/words.ts";
 import type { Cluster } from "../cluster.ts";
 import { choices } from "../schedule.ts";
 import type { Envelope } from "../transcript.ts";

@@ -2,9 +2,9 @@
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { Disk } from "../../../runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { Disk } from "../../../base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import { diskFiles } from "../../../replay/recording/disk_files.ts";
 import { fileRecorder } from "../../../replay/recording/file_recorder.ts";

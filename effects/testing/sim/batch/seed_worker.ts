@@ -1,5 +1,5 @@
 // The worker thread of `simulate`. It receives a job, then one seed at a time.
-import { isInstance } from "../../../runtime/realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 import type { Job, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 

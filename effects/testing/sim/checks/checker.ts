@@ -1,7 +1,7 @@
 // Checks a run by comparing the commands that replicas apply with the responses that clients receive.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import { OperationLog, strictlyIncreasingTime, WRITE_MODES } from "../../history/operation_log.ts";

@@ -1,12 +1,12 @@
 // Applies all commands to a single reference state machine, which must give the same replies and query results as the
 // cluster.
-import { groupBy } from "../../../runtime/group_by.ts";
+import { groupBy } from "../../../base/group_by.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation } from "./order.ts";
 import type { ClientOperation, ObservedAnswer, Read } from "../../history/client_operation.ts";
 import { deepEqual, show } from "./values.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 import type { AppliedCommand, TimeAdvance } from "./sequence.ts";
 
 /**

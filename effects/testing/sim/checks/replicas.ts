@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { ADAPTER_HOOKS, adapterHooksOf } from "../../../runtime/node/contract/adapter_hooks.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";

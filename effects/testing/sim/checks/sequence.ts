@@ -2,7 +2,7 @@
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { show } from "./values.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 
 /** A command that was applied. */
 export interface AppliedCommand<Command> {

@@ -1,6 +1,6 @@
 // Compares, clones and formats values of any type, since a state machine's query results can be anything.
-import { equalBytes } from "../../../runtime/bytes.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { equalBytes } from "../../../base/bytes.ts";
+import { isInstance } from "../../../base/realm.ts";
 
 /** Deep equality for primitives, bytes, arrays, maps, sets, dates and objects. */
 export function deepEqual(a: unknown, b: unknown): boolean {

@@ -5,7 +5,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { RaftNode, Session } from "../../../runtime/node/contract/raft_node.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { Client, type Endpoint } from "../../trials/client.ts";
 import type { SimWorld } from "../workload.ts";
 import type { WriteMode } from "../../history/client_operation.ts";

@@ -3,10 +3,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Check } from "../../../replay/checks/check.ts";
-import type { DiskOperation, MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { DIAGNOSTIC_FAILED } from "../../../runtime/logging/contain.ts";
-import type { Logger } from "../../../runtime/logging/logger.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
+import type { DiskOperation, MemoryDisk } from "../../../base/disk/memory_disk.ts";
+import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import type { Address, Incarnation } from "../../../runtime/storage/storage.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { Transport } from "../../../runtime/transport/transport.ts";

@@ -3,8 +3,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { type Clock, wait } from "../../../runtime/clock/clock.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import { type Clock, wait } from "../../../base/clock/clock.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import { isHostName } from "../../../runtime/transport/address.ts";
 import type { NetworkInternals } from "../../../runtime/transport/memory/memory_link.ts";

@@ -7,9 +7,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../../runtime/backup/restore.ts";
-import { memoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../base/disk/memory_disk.ts";
 import { IN_SECOND_CLUSTER, LOST_ITS_DATA } from "../../../runtime/node/forming/wording.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { emptyFaultCounts } from "../../trials/faults.ts";
 import type { Subject } from "../batch/subject.ts";
 import { storageOn } from "../simulated_host/inspect.ts";

@@ -1,9 +1,9 @@
 // One run of the simulation of whole processes: its time, randomness and network, and its first failure. A scenario
 // plays the operator and the faults, on the deployments of a world.
-import { wait } from "../../../runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../runtime/clock/simulated_clock.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
-import { type Random, seededRandom } from "../../../runtime/random/random.ts";
+import { wait } from "../../../base/clock/clock.ts";
+import { SimulatedClock } from "../../../base/clock/simulated_clock.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import { type Random, seededRandom } from "../../../base/random/random.ts";
 import type { Machine } from "../simulated_host/machine.ts";
 import type { Observer } from "../observe/observer.ts";
 import type { Failure } from "../observe/outcome.ts";

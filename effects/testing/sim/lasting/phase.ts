@@ -1,7 +1,7 @@
 // The phase in which faults stay. It picks a healthy majority, gives the other voters faults that do not end, and
 // requires the healthy nodes to serve (`service.ts`).
 import * as E from "fp-ts/lib/Either.js";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
 import type { Clients } from "../clients/workload.ts";
 import type { AppHost } from "../simulated_host/host.ts";

@@ -1,6 +1,6 @@
 // What happens in the lasting phase: which faults stay, and what clients and operators do meanwhile. Sizes are drawn on
 // a logarithmic scale from harmless to hopeless, so that some seed falls into any gap between two of a node's limits.
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { randomStream } from "../../trials/random_stream.ts";
 import type { Plan } from "../plan/plan.ts";
 

@@ -2,9 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type KnownConfiguration, planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
-import { type Clock, systemClock } from "../../../runtime/clock/clock.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { type Random, seededRandom } from "../../../runtime/random/random.ts";
+import { type Clock, systemClock } from "../../../base/clock/clock.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
+import { type Random, seededRandom } from "../../../base/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { trueDate } from "../simulated_host/host_clock.ts";
 import { storageOn } from "../simulated_host/inspect.ts";

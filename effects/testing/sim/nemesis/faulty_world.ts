@@ -2,8 +2,8 @@
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { MemberChanges, RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { ConnectionReports } from "../simulated_host/connection_reports.ts";

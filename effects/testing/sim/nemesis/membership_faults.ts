@@ -3,9 +3,9 @@
 // At most a minority of voters lose their disks at once, because Raft guarantees nothing beyond that.
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { addressOf } from "../simulated_host/environment.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 

@@ -2,7 +2,7 @@
 // disk, a corrupt log on every node, and a replica that diverges silently.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
 import {

@@ -3,7 +3,7 @@ import { describeEvent, formatSeconds } from "../../trials/scheduled_faults.ts";
 import { describeScenario, scenarioOf } from "../lasting/scenario.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";
-import { suggestedCommand } from "../../../runtime/platform/suggested_command.ts";
+import { suggestedCommand } from "../../../base/platform/suggested_command.ts";
 
 /** The result of shrinking a failed plan. */
 export interface Smallest {

@@ -10,7 +10,7 @@ import {
   type Recovered,
   Violation,
 } from "../../../replay/checks/check.ts";
-import { isInstance } from "../../../runtime/realm.ts";
+import { isInstance } from "../../../base/realm.ts";
 import type { Trace } from "./trace.ts";
 import { emptyFaultCounts, type FaultName } from "../../trials/faults.ts";
 import type { Pair } from "./outcome.ts";

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import { Hasher, hexadecimal } from "../../../replay/recording/hash.ts";
 import { stateHash } from "../../../replay/recording/state_hash.ts";
 import { writeMessage } from "../../../runtime/wire/message.ts";

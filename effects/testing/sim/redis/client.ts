@@ -1,7 +1,7 @@
 // A Redis client that issues the linearizability checker's operations as plain commands, scripts and transactions.
 //
 // Values are single digits, so they repeat constantly. A list is modeled as the string of its elements.
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { OperationName, OperationOutcome, OperationRequest } from "../../history/operation.ts";
 import { outcomeOf, type Reply, ReplyError, type RespClient } from "../../processes/resp_client.ts";
 import { BLOCKING, COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";

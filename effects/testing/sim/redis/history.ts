@@ -1,5 +1,5 @@
 // The history of Redis clients and its checks: linearizability, WATCH isolation and FIFO delivery.
-import type { Clock } from "../../../runtime/clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import { isReadOnly } from "../../history/model.ts";
 import {
   isDone,

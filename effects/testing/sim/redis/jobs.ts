@@ -2,7 +2,7 @@
 //
 // Every acknowledged job must be delivered exactly once or still be queued. Only the failure of a worker's own node
 // excuses a loss. In raftfold's own runs, that node must also have held the job when it stopped.
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { ReplyError, type RespClient } from "../../processes/resp_client.ts";
 import { HeldJobs, JOBS_KEY, type KvNode, unexcusedLosses } from "./held_jobs.ts";
 

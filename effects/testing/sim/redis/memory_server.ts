@@ -1,8 +1,8 @@
 // RaftKV's production Redis server on in-memory sockets.
 import { type AcceptedSocket, Acceptor } from "../../../kv/redis/server.ts";
 import type { RespServerOptions } from "../../../kv/redis/options.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import { silentLogger } from "../../../runtime/logging/logger.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import { silentLogger } from "../../../base/logging/logger.ts";
 import { RespClient } from "../../processes/resp_client.ts";
 
 const ADDRESS = { hostname: "simulated", port: 6379 };

@@ -1,7 +1,7 @@
 // Redis clients that use scripts, WATCH and lists on all nodes, through the production RESP server.
 import { asLatin1 } from "../../../kv/engine/words.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { eventually } from "../checks/eventually.ts";
 import type { Tally } from "../observe/outcome.ts";
 import { STRICT_CHANGES } from "../plan/plan.ts";

@@ -2,8 +2,8 @@
 // machine without power closes none, and a proxy may close them late, for some peers only, or for no reason.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { Random } from "../../../base/random/random.ts";
 import {
   type ConnectionWatcher,
   WATCH_CONNECTIONS,

@@ -1,10 +1,10 @@
 // Helpers for injecting bit flips and comparing what a node recovers afterwards.
-import { contentOf } from "../../../runtime/disk/content_of.ts";
+import { contentOf } from "../../../base/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
-import type { Disk } from "../../../runtime/disk/disk.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { Disk } from "../../../base/disk/disk.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import { firstReplaced } from "../../../replay/checks/invariants/logs.ts";
-import { equalBytes } from "../../../runtime/bytes.ts";
+import { equalBytes } from "../../../base/bytes.ts";
 import { DATA_DIR } from "./inspect.ts";
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";

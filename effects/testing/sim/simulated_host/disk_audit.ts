@@ -1,7 +1,7 @@
 // Checks what a node would recover from its disk.
 import * as E from "fp-ts/lib/Either.js";
 import { Log, type Node, type NodeId } from "../../../../core/mod.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import { loadMetadata } from "../../../runtime/node/state/metadata.ts";
 import type { Found } from "../../../runtime/storage/storage.ts";
 import type { HostView } from "../../invariants/mod.ts";

@@ -1,9 +1,9 @@
 // The environment shared by all simulated hosts.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { App } from "../app.ts";

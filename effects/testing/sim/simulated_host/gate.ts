@@ -1,7 +1,7 @@
 // Delays everything that reaches a simulated process: timers, messages and requests wait while it is frozen, and come late while
 // it is slow.
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { Random } from "../../../base/random/random.ts";
 
 interface QueuedTask {
   readonly at: number;

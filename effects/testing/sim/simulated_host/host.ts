@@ -1,17 +1,17 @@
 // A machine of the simulator: it runs the application's node, suffers disk faults, and has its disk audited after a crash.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import { wait } from "../../../runtime/clock/clock.ts";
-import { DIAGNOSTIC_FAILED } from "../../../runtime/logging/contain.ts";
-import type { LogFields } from "../../../runtime/logging/logger.ts";
+import { wait } from "../../../base/clock/clock.ts";
+import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
+import type { LogFields } from "../../../base/logging/logger.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { adaptMachine } from "../../../runtime/node/contract/later_members.ts";
 import { startNode } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
-import { reasonOf } from "../../../runtime/problem.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import type { Random } from "../../../base/random/random.ts";
 import { scenarioOf } from "../lasting/scenario.ts";
 import { DEFAULT_REQUEST_TIMEOUT, STRICT_CHANGES } from "../plan/plan.ts";
 import type { SimHost } from "../workload.ts";

@@ -1,5 +1,5 @@
 // A simulated process's clock. It has its own rate and wall time, and keeps running while the process is paused.
-import type { Cancel, Clock } from "../../../runtime/clock/clock.ts";
+import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import type { Gate } from "./gate.ts";
 
 /** The Unix time in milliseconds at which every simulation starts. */

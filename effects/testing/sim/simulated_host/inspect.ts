@@ -2,9 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../../../runtime/clock/clock.ts";
-import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../runtime/random/random.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
+import { seededRandom } from "../../../base/random/random.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
 import { isCorruption } from "../../../runtime/storage/health.ts";
 import type { Found, Storage } from "../../../runtime/storage/storage.ts";

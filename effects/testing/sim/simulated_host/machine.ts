@@ -5,15 +5,15 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { HostView } from "../../../replay/checks/check.ts";
-import type { Clock } from "../../../runtime/clock/clock.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import {
   type DiskOperation,
   type MemoryDisk,
   memoryDisk,
   type MemoryDiskOptions,
-} from "../../../runtime/disk/memory_disk.ts";
+} from "../../../base/disk/memory_disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
-import type { Random } from "../../../runtime/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
 import {
   MAX_REDIAL_MS,

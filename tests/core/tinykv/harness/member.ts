@@ -28,7 +28,7 @@ import {
   isForPeer,
   runEffects,
 } from "../../../../effects/host/pure_host.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { right } from "../../../support/either.ts";
 import { voting } from "./messages.ts";
 

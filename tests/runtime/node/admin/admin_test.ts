@@ -1,6 +1,6 @@
 // Transfers and demotions while other members are silent or apply slowly.
 import { assertEquals, assertLess, assertObjectMatch } from "@std/assert";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
 import { left, right } from "../../../support/either.ts";
 import { landingTest } from "../../../support/tiers.ts";
 import { type Cluster, type Wishes, withCluster } from "../cluster.ts";

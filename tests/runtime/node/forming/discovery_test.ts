@@ -1,12 +1,12 @@
 import { assert, assertEquals, assertLess, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
-import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
+import { silentLogger } from "../../../../effects/base/logging/logger.ts";
 import { discoverCluster, type DiscoveryOptions } from "../../../../effects/runtime/node/forming/discovery.ts";
 import { StartFailure } from "../../../../effects/runtime/node/contract/failures.ts";
 import { startNode } from "../../../../effects/runtime/start_node.ts";
-import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";

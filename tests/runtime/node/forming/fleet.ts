@@ -1,6 +1,6 @@
 /** A simulated cluster whose disks can be wiped, copied and crashed. */
-import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { right } from "../../../support/either.ts";

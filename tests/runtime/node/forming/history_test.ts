@@ -7,9 +7,9 @@ import { knownConfiguration, planRecovery, runRecovery } from "../../../../effec
 import { restoreBackup } from "../../../../effects/runtime/backup/restore.ts";
 import { adviseCollected, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
 import { reportOf } from "../../../../effects/runtime/diagnosis/node_report.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { loadMetadata, saveMetadata } from "../../../../effects/runtime/node/state/metadata.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../support/either.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as current from "../../../../effects/mod.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";
 import { right } from "../../../support/either.ts";
 

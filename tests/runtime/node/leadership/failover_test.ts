@@ -6,13 +6,13 @@
 import { assertEquals, assertGreaterOrEqual, assertLess, assertLessOrEqual } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import { silentLogger } from "../../../../effects/base/logging/logger.ts";
 import type { NodeSettings } from "../../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../../effects/runtime/start_node.ts";
 import { replicate } from "../../../../effects/runtime/replicate/replicate.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../../support/either.ts";
 import { pipeWorld } from "../../transport/pipes.ts";

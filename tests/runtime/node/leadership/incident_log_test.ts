@@ -1,9 +1,9 @@
 /** A node logs one warning per incident, with its start and end. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { type LogFields, type Logger, silentLogger } from "../../../../effects/runtime/logging/logger.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import { type LogFields, type Logger, silentLogger } from "../../../../effects/base/logging/logger.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { Cluster } from "../cluster.ts";
 

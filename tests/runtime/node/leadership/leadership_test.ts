@@ -1,7 +1,7 @@
 import { assertEquals, assertGreater, assertNotEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
 import type { Cluster, CounterNode } from "../cluster.ts";

@@ -1,8 +1,8 @@
 // Followers serve without the leader's disk, and replace a leader only if they would do much better.
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import type { Codec } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../../support/either.ts";

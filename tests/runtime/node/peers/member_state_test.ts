@@ -5,7 +5,7 @@ import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import { Log } from "../../../../core/log.ts";
 import { clusterOf, identify } from "../../../../effects/runtime/node/state/metadata.ts";
 import { chunksOf, decodeRecords, SystemState } from "../../../../effects/runtime/node/state/system_state.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../../support/either.ts";
 

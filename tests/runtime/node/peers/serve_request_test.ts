@@ -7,7 +7,7 @@ import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluste
 import { jsonCodec } from "../../../../effects/runtime/node/contract/json_codec.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_rpc.ts";
-import { systemRandom } from "../../../../effects/runtime/random/random.ts";
+import { systemRandom } from "../../../../effects/base/random/random.ts";
 import { encodeEnvelope } from "../../../../effects/runtime/session/envelope.ts";
 import { right } from "../../../support/either.ts";
 import { Cluster } from "../cluster.ts";

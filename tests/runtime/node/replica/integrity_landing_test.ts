@@ -2,10 +2,10 @@ import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertReject
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { StateCorruption } from "../../../../effects/runtime/node/contract/state_machine.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
 import { contentOf, FOLDER } from "../../storage/opening.ts";

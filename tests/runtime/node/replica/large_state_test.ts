@@ -1,12 +1,12 @@
 /** Snapshots whose chunks exceed the storage's chunk size. */
 import { assertEquals } from "@std/assert";
 import * as t from "io-ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { jsonCodec } from "../../../../effects/runtime/node/contract/json_codec.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
 import { startNode } from "../../../../effects/runtime/start_node.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";
 import { right } from "../../../support/either.ts";

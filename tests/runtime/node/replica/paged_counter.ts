@@ -1,6 +1,6 @@
 // A durable counter that uses its disk as a database does: its state is larger than its snapshot, and a restore builds
 // the new state beside the old one.
-import type { MemoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import type { MemoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { DISCARD_STATE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
 import type {
   Batch,

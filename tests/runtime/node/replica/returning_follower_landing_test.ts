@@ -2,10 +2,10 @@
 // model of a database. `kv/apps/returning_follower_release_test.ts` uses SQLite on real volumes.
 import { assert, assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
-import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import { silentLogger } from "../../../../effects/base/logging/logger.ts";
+import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
 import { releaseTest } from "../../../support/tiers.ts";

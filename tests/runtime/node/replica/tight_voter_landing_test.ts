@@ -1,7 +1,7 @@
 // A membership change waits for a tight voter's load only if its quorum needs that voter, whichever node is asked.
 import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { left, right } from "../../../support/either.ts";
 import { landingTest } from "../../../support/tiers.ts";
 import { Cluster } from "../cluster.ts";

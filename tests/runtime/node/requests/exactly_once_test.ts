@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { ClientSession } from "../../../../effects/runtime/node/requests/client_session.ts";
 import type {
   ProposalRejected,

@@ -4,7 +4,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
 import { times } from "../../../support/times.ts";
 import { Cluster, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../../support/either.ts";
 import type { Cluster } from "../cluster.ts";

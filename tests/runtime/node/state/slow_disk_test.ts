@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../support/either.ts";

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { bootstrap, type Message, type Node, options, step } from "../../../../core/mod.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { Ticker, type TickerParts } from "../../../../effects/runtime/node/state/ticker.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { right } from "../../../support/either.ts";
 
 function nodeOf(role: "follower" | "leader"): Node {

@@ -1,7 +1,7 @@
 // Processes whose job does a step and saves its number, and whose event loops can be blocked.
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
 import { reportJson } from "../../../../effects/runtime/monitor/status.ts";
-import { reasonOf } from "../../../../effects/runtime/problem.ts";
+import { reasonOf } from "../../../../effects/base/problem.ts";
 import { replicate, type ReplicatedStore } from "../../../../effects/runtime/replicate/mod.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { Deployment, type Pod, type PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";

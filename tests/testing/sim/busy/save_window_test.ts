@@ -1,7 +1,7 @@
 // A step that outlasts its lease, at the default election timeout.
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
 import type { StoreError } from "../../../../effects/runtime/replicate/mod.ts";
 import { BusyFleet, type BusyJob } from "./busy_fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";

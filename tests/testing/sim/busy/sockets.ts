@@ -2,7 +2,7 @@
 // system, a blocked process keeps its connections, a killed one closes them, and a machine without power does neither.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Clock } from "../../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../../effects/base/clock/clock.ts";
 import type { Address } from "../../../../effects/runtime/storage/storage.ts";
 import { limitsFor } from "../../../../effects/runtime/transport/connection_watcher.ts";
 import { OpenTcpTransport } from "../../../../effects/runtime/transport/tcp/open_tcp_transport.ts";

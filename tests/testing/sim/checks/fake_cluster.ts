@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { Journal } from "../../../../effects/runtime/diagnosis/journal.ts";
 import type {
   ProposalRejected,
@@ -14,7 +14,7 @@ import type {
   Session,
 } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
-import type { Random } from "../../../../effects/runtime/random/random.ts";
+import type { Random } from "../../../../effects/base/random/random.ts";
 import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";

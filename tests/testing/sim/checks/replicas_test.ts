@@ -1,6 +1,6 @@
 // Instrumented state machines.
 import { assert, assertEquals } from "@std/assert";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
 import { Replicas } from "../../../../effects/testing/sim/checks/replicas.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";

@@ -3,10 +3,10 @@
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { type CollectedReports, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { describeFault, describeFinding } from "../../../../effects/runtime/findings/describe_finding.ts";
 import type { Cause } from "../../../../effects/runtime/findings/finding.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { right } from "../../../support/either.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";

@@ -5,7 +5,7 @@ import { openTimeline } from "../../../../effects/replay/timeline/open_timeline.
 import { type CollectedReports, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
 import type { Recorder } from "../../../../effects/runtime/node/contract/settings.ts";
-import { orThrow } from "../../../../effects/runtime/problem.ts";
+import { orThrow } from "../../../../effects/base/problem.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { RunRecording } from "../../../../effects/testing/sim/batch/recording.ts";
 import { Clients } from "../../../../effects/testing/sim/clients/workload.ts";

@@ -1,5 +1,5 @@
 // Draws a fleet of ephemeral members, its first start, and the episodes that follow.
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { type Episode, EPISODES } from "./episodes.ts";
 import { FIRST_STARTS, type FirstStart } from "./first_starts.ts";
 import { Fleet, type FleetOptions } from "./fleet.ts";

@@ -1,7 +1,7 @@
 // Decides which guarantees apply to a fleet, by the limits in docs/reference/forming.md. It knows only what a platform
 // knows: what was done to each process, and which have passed `/ready`. It sees no node, so neither the voters that a
 // cluster chose nor the outcome of a fault can excuse a run.
-import type { Clock } from "../../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../../effects/base/clock/clock.ts";
 
 /** The age at which a process is established. The manual's figures are repeated here, so that they bind the product. */
 export const ESTABLISHED_MS = 30_000;

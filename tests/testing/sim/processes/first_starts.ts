@@ -1,5 +1,5 @@
 // What can happen while the first processes of a fleet look for each other.
-import { reasonOf } from "../../../../effects/runtime/problem.ts";
+import { reasonOf } from "../../../../effects/base/problem.ts";
 import { Deployment } from "../../../../effects/testing/sim/deployment/deployment.ts";
 import { Application } from "./application.ts";
 import type { Fleet } from "./fleet.ts";

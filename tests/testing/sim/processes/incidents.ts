@@ -1,9 +1,9 @@
 // Draws how a cluster starts and what then happens to its processes, and checks the guarantees of forming. The operator
 // does only what a process asks for, and each remedy must work the first time.
 import * as O from "fp-ts/lib/Option.js";
-import type { MemoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import type { Logger } from "../../../../effects/runtime/logging/logger.ts";
-import { reasonOf } from "../../../../effects/runtime/problem.ts";
+import type { MemoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import type { Logger } from "../../../../effects/base/logging/logger.ts";
+import { reasonOf } from "../../../../effects/base/problem.ts";
 import { Deployment, type Pod, type PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
 import type { ProgramOptions, RunningProgram } from "../../../../effects/testing/sim/deployment/programs.ts";
 import { World } from "../../../../effects/testing/sim/deployment/world.ts";

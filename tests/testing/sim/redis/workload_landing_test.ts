@@ -1,7 +1,7 @@
 // Scripts, WATCH and lists from all nodes under faults, and the checks of their history.
 import { assertEquals, assertGreater, assertLessOrEqual, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { redisSubject } from "../../../../effects/testing/sim/batch/kv_subject.ts";
 import { loadLua } from "../../../../effects/kv/lua/mod.ts";
 import { kvApp } from "../../../../effects/testing/sim/kv_app.ts";

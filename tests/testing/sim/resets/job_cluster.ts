@@ -1,11 +1,11 @@
 // Stores with a job on simulated connections. It records every run of the job, and checks the runs afterwards.
 import { assert, assertEquals } from "@std/assert";
 import type { NodeId } from "../../../../core/entry.ts";
-import { wait } from "../../../../effects/runtime/clock/clock.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { wait } from "../../../../effects/base/clock/clock.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import type { RaftNode } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import type { LeaseOptions } from "../../../../effects/runtime/node/contract/settings.ts";
-import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
 import type { MemberOptions, ReplicatedStore } from "../../../../effects/runtime/replicate/mod.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { type Build, CURRENT_BUILD } from "./build.ts";

@@ -1,6 +1,6 @@
 // One seeded run of resets and kills, among members that differ in `leaseEndsOnDisconnect` and in their release.
 import { assertEquals, assertLess } from "@std/assert";
-import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
 import { type Build, CURRENT_BUILD } from "./build.ts";
 import { ELECTION_MS, JobCluster, MAX_LATENCY_MS, type Reset, type Setup } from "./job_cluster.ts";
 

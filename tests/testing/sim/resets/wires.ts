@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Clock } from "../../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../../effects/base/clock/clock.ts";
 import type { Listener, Network, Socket } from "../../../../effects/runtime/transport/tcp/socket.ts";
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { Pipe } from "../../../runtime/transport/pipes.ts";

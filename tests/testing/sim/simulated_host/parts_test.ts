@@ -3,9 +3,9 @@ import { assertAlmostEquals, assertEquals, assertGreater, assertLess, assertNotE
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
-import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
-import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
-import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
+import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
+import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { KnownMembers } from "../../../../effects/testing/sim/simulated_host/disk_audit.ts";
 import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";

@@ -3,7 +3,7 @@
 // An optional fact may be unknown. A condition that needs evidence tests it for being true, and a condition that the
 // fact could only refute tests it for not being false.
 import type { NodeId } from "../../../../../core/entry.ts";
-import { listInWords } from "../../../../runtime/words.ts";
+import { listInWords } from "../../../../base/words.ts";
 import type { BugId } from "../../../checks/causes/bugs.ts";
 import {
   type Cause,

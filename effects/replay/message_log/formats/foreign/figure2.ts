@@ -11,7 +11,7 @@ import {
   proposal,
 } from "../../../../../core/entry.ts";
 import type { Append, Header } from "../../../../../core/message.ts";
-import { isInstance } from "../../../../runtime/realm.ts";
+import { isInstance } from "../../../../base/realm.ts";
 import { LeftOut } from "../../../recording/payload.ts";
 import { NodeNames } from "../../events/log_event.ts";
 import { cached } from "../../../common/cached.ts";

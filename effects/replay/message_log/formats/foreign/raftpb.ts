@@ -11,7 +11,7 @@ import {
   proposal,
 } from "../../../../../core/entry.ts";
 import type { Message, MessageType } from "../../../../../core/message.ts";
-import { isInstance } from "../../../../runtime/realm.ts";
+import { isInstance } from "../../../../base/realm.ts";
 import { type Fields, type FieldValue, integerField, MALFORMED, structField, textField } from "./fields.ts";
 
 type TypeTable = readonly (readonly [number: number, name: string, type: MessageType])[];

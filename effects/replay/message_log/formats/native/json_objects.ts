@@ -1,6 +1,6 @@
 // Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, Markdown fences, objects that span lines, commas
 // between objects, and an enclosing array. It only finds the boundaries; `JSON.parse` does the parsing.
-import { reasonOf } from "../../../../runtime/problem.ts";
+import { reasonOf } from "../../../../base/problem.ts";
 import { MAX_LINE_CHARS } from "../../events/log_event.ts";
 import { previewJson } from "../../../../json/struct.ts";
 

@@ -1,8 +1,8 @@
 // Reads the files that have numbered lines. Their names, and the order of their lines, do not matter.
 //
 // Files that share a recorder become one log, which the join then treats like one file of a log without numbers.
-import { groupBy } from "../../../../runtime/group_by.ts";
-import { BadInput } from "../../../../runtime/input/bad_input.ts";
+import { groupBy } from "../../../../base/group_by.ts";
+import { BadInput } from "../../../../base/input/bad_input.ts";
 import { countUpTo } from "../../../common/binary_search.ts";
 import { DisjointSets } from "../../../common/disjoint_sets.ts";
 import { entryOf } from "../../../common/entry_of.ts";

@@ -2,7 +2,7 @@
 // lines really begin a run.
 import { lastUpTo } from "../../../common/binary_search.ts";
 import { entryOf } from "../../../common/entry_of.ts";
-import { groupBy } from "../../../../runtime/group_by.ts";
+import { groupBy } from "../../../../base/group_by.ts";
 import type { NumberedFile, NumberedFiles } from "./numbered_files.ts";
 
 export interface TestLine {

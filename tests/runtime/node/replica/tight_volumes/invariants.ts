@@ -5,7 +5,7 @@ import { decodeConfChange } from "../../../../../core/conf_change_bytes.ts";
 import { isConfChange } from "../../../../../core/entry.ts";
 import type { Message } from "../../../../../core/message.ts";
 import type { Leader, Node } from "../../../../../core/node.ts";
-import type { Clock } from "../../../../../effects/runtime/clock/clock.ts";
+import type { Clock } from "../../../../../effects/base/clock/clock.ts";
 import type { Layout } from "../paged_counter.ts";
 import type { Member } from "./member.ts";
 

@@ -2,11 +2,11 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
-import { wait } from "../../../../../effects/runtime/clock/clock.ts";
-import type { Disk } from "../../../../../effects/runtime/disk/disk.ts";
-import { type MemoryDisk, memoryDisk } from "../../../../../effects/runtime/disk/memory_disk.ts";
-import { silentLogger } from "../../../../../effects/runtime/logging/logger.ts";
-import type { Random } from "../../../../../effects/runtime/random/random.ts";
+import { wait } from "../../../../../effects/base/clock/clock.ts";
+import type { Disk } from "../../../../../effects/base/disk/disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../../effects/base/disk/memory_disk.ts";
+import { silentLogger } from "../../../../../effects/base/logging/logger.ts";
+import type { Random } from "../../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../../effects/runtime/storage/file_storage.ts";
 import { snapshotName } from "../../../../../effects/runtime/storage/snapshots/snapshot_format.ts";
 import type { Transport } from "../../../../../effects/runtime/transport/transport.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { MemberChanges } from "../../../../../effects/runtime/node/contract/raft_node.ts";
-import { type Random, seededRandom } from "../../../../../effects/runtime/random/random.ts";
+import { type Random, seededRandom } from "../../../../../effects/base/random/random.ts";
 import { Cluster } from "../../cluster.ts";
 import type { Layout } from "../paged_counter.ts";
 import { ALLOWS_CHANGES, CATCHES_UP, COSTS_LITTLE, FITS_SHRUNK, Invariants } from "./invariants.ts";

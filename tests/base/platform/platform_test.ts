@@ -1,0 +1,148 @@
+// Runs the platform-specific code against models of the operating systems' rules.
+import childProcess from "node:child_process";
+import fs from "node:fs";
+import process from "node:process";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
+import * as O from "fp-ts/lib/Option.js";
+import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
+import { DiskError } from "../../../effects/base/disk/disk.ts";
+import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
+import { lockFile } from "../../../effects/base/platform/lock_file.ts";
+import { isGranted } from "../../support/permissions.ts";
+import { tempDirectory } from "../../support/directory.ts";
+
+describe("platform differences", { ignore: !isGranted("read", "write") || Deno.build.os === "windows" }, () => {
+  let folder = "";
+  const restores: (() => void)[] = [];
+  beforeEach(() => void (folder = Deno.realPathSync(tempDirectory())));
+  afterEach(() => {
+    for (const restore of restores.splice(0).reverse()) restore();
+  });
+
+  function replace(object: object, name: string, value: unknown): void {
+    const original = Object.getOwnPropertyDescriptor(object, name) ?? { value: Reflect.get(object, name) };
+    Object.defineProperty(object, name, { value, configurable: true });
+    restores.push(() => Object.defineProperty(object, name, original));
+  }
+
+  /** Models a system without `flock` on which `lockFlag` locks a file on open. Returns the paths that get synced. */
+  function model(platform: string, lockFlag = 0): readonly string[] {
+    const { openSync, closeSync } = fs;
+    const open = new Map<number, { path: string; flags: number }>();
+    const synced: string[] = [];
+    const error = (code: string) => Object.assign(new Error(code), { code });
+    replace(process, "platform", platform);
+    replace(childProcess, "spawnSync", () => ({ status: null, error: error("ENOENT") }));
+    replace(fs, "openSync", (path: string, flags: number | string) => {
+      if (typeof flags === "string") return openSync(path, flags);
+      if ([...open.values()].some((other) => other.path === path && (other.flags & flags & lockFlag))) {
+        throw error(platform === "win32" ? "EBUSY" : "EAGAIN");
+      }
+      const file = openSync(path, flags & (fs.constants.O_RDWR | fs.constants.O_CREAT));
+      open.set(file, { path, flags });
+      return file;
+    });
+    replace(fs, "closeSync", (file: number) => {
+      open.delete(file);
+      closeSync(file);
+    });
+    replace(fs, "fsyncSync", (file: number) => {
+      const { path, flags } = open.get(file)!;
+      if (platform === "win32" && !(flags & fs.constants.O_RDWR)) throw error("EPERM");
+      synced.push(path.replace(folder, "."));
+    });
+    const proc = (path: string) => path === "/proc" ? ["1", "self"] : [...open.keys()].map(String);
+    replace(fs, "readdirSync", (path: string) => platform === "linux" ? proc(path) : []);
+    replace(fs, "readlinkSync", (link: string) => open.get(Number(link.split("/").at(-1)))?.path);
+    replace(fs, "lstatSync", () => ({ mode: 0o700 }));
+    return synced;
+  }
+
+  function assertExclusive(secondIsDeno = false): void {
+    const first = lockFile(`${folder}/lock`, 0o600, false);
+    assert(O.isSome(first), "the lock is held");
+    assertEquals(lockFile(`${folder}/lock`, 0o600, secondIsDeno), O.none);
+    first.value();
+    const second = lockFile(`${folder}/lock`, 0o600, secondIsDeno);
+    assert(O.isSome(second), "the lock was not released");
+    second.value();
+  }
+
+  for (const [platform, flag] of [["win32", 0x1000_0000], ["darwin", 0x20]] as const) {
+    it(`Node locks on open on ${platform}`, () => {
+      model(platform, flag);
+      assertExclusive();
+      assertEquals(fs.existsSync(`${folder}/lock.db`), false);
+    });
+  }
+
+  it("SQLite provides the lock if the runtime ignores the flag, and Deno respects it", () => {
+    model("win32");
+    assertExclusive();
+    assertExclusive(true);
+  });
+
+  it("Linux without flock or SQLite locks through /proc, with a warning", () => {
+    const warnings: string[] = [];
+    model("linux");
+    replace(process, "getBuiltinModule", undefined);
+    replace(process, "emitWarning", (text: string) => warnings.push(text));
+    assertExclusive();
+    assertEquals(warnings.map((text) => text.includes("other containers")), [true]);
+  });
+
+  it("a flock that cannot start means held, except in a directory that is new or has used the fallback", () => {
+    const warnings: string[] = [];
+    model("linux");
+    replace(childProcess, "spawnSync", () => ({ status: null, error: Object.assign(new Error(), { code: "EAGAIN" }) }));
+    replace(process, "emitWarning", (text: string) => warnings.push(text));
+    assertExclusive();
+    Deno.removeSync(`${folder}/lock.db`);
+    assertEquals(lockFile(`${folder}/lock`, 0o600, false), O.none);
+    assert(warnings.at(-1)?.includes("`flock` failed (EAGAIN)"), `${warnings}`);
+  });
+
+  it("locking fails if no mechanism is available", () => {
+    model("aix");
+    replace(process, "getBuiltinModule", undefined);
+    assertThrows(() => lockFile(`${folder}/lock`, 0o600, false), Error, "Install `flock`");
+  });
+
+  for (const [platform, directories] of [["win32", []], ["linux", [".", "."]]] as const) {
+    it(`files and directories are synced as ${platform} allows`, () => {
+      const files = new DatabaseFiles(folder, { current: 1, next: 0, replaced: [] });
+      Deno.writeTextFileSync(files.beginNext(), "");
+      const synced = model(platform);
+      files.completeNext(false);
+      systemDisk(folder).syncFolder("");
+      assertEquals(synced, ["./pairs-2.db.part", ...directories]);
+    });
+  }
+
+  for (const [platform, code, attempts] of [["win32", "EPERM", 3], ["win32", "ENOENT", 1], ["linux", "EPERM", 1]]) {
+    it(`a rename that fails twice with ${code} takes ${attempts} attempts on ${platform}`, () => {
+      let calls = 0;
+      replace(process, "platform", platform);
+      replace(fs, "renameSync", () => {
+        if (++calls < 3) throw Object.assign(new Error("blocked"), { code });
+      });
+      const rename = () => systemDisk(folder).rename("a", "b");
+      if (attempts === 1) assertThrows(rename, DiskError);
+      else rename();
+      assertEquals(calls, attempts);
+    });
+  }
+
+  it("sync() calls fdatasync on the file and waits for its result", async () => {
+    const file = systemDisk(folder).open("log", { create: true });
+    restores.push(() => file.close());
+    const inodes: number[] = [];
+    replace(fs, "fdatasync", (descriptor: number, done: (error: Error) => void) => {
+      inodes.push(fs.fstatSync(descriptor).ino);
+      setTimeout(() => done(new Error("I/O error")), 0);
+    });
+    await assertRejects(() => file.sync(), DiskError);
+    assertEquals(inodes, [fs.statSync(`${folder}/log`).ino]);
+  });
+});
