@@ -11,7 +11,7 @@ import { withFieldPaths } from "../json/errors.ts";
 import { type CodecsOf, describeHostMessage, type Sendable, sendableCodecs } from "../json/sendable.ts";
 import { completeStruct, required } from "../json/struct.ts";
 import { mapCodec } from "../json/values.ts";
-import { isForwarded } from "../runtime/wire/message_table.ts";
+import { isForwarded } from "../wire/message_table.ts";
 
 const CODECS: CodecsOf<Sendable> = sendableCodecs(TEXT_DIALECT);
 

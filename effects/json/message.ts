@@ -5,14 +5,7 @@ import { type ConfChange, NO_CHANGE } from "../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../core/configuration.ts";
 import { type EntryId, NO_BYTES } from "../../core/entry.ts";
 import type { Message, MessageType, PeerMessage } from "../../core/message.ts";
-import {
-  type Extra,
-  extraOf,
-  type FieldName,
-  isPeerType,
-  type Kind,
-  TYPE_NAMES,
-} from "../runtime/wire/message_table.ts";
+import { type Extra, extraOf, type FieldName, isPeerType, type Kind, TYPE_NAMES } from "../wire/message_table.ts";
 import { type CodecsOf, type FieldsByKind, ids, type JsonDialect, sendableKinds, variantCodec } from "./sendable.ts";
 import { type Field, omissible, optional, required } from "./struct.ts";
 import { anyNumber, arrayOf, type JsonCodec, nonNegativeInteger, taggedUnion } from "./values.ts";

@@ -24,7 +24,7 @@ import {
   type SendableKind,
   TYPE_NAMES,
   type Values,
-} from "../runtime/wire/message_table.ts";
+} from "../wire/message_table.ts";
 import { type Field, type FieldsOf, omissible, optional, required, type struct } from "./struct.ts";
 import { arrayOf, type JsonCodec, nonNegativeInteger, type option, taggedUnion } from "./values.ts";
 

@@ -8,8 +8,8 @@ import { bootstrap, DEFAULT_OPTIONS, type PeerMessage } from "../../core/mod.ts"
 import { peerMessageFor, Persist } from "../../effects/host/mod.ts";
 import { Effect, Message, Node } from "../../effects/replay/message_log/mod.ts";
 import { describeErrors } from "../../effects/json/errors.ts";
-import { isPeerType, MESSAGE_TYPES } from "../../effects/runtime/wire/message_table.ts";
-import { EFFECTS, MESSAGES } from "../runtime/wire/samples.ts";
+import { isPeerType, MESSAGE_TYPES } from "../../effects/wire/message_table.ts";
+import { EFFECTS, MESSAGES } from "../wire/samples.ts";
 import { right } from "../support/either.ts";
 import { LANDING } from "../support/tiers.ts";
 

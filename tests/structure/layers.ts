@@ -5,6 +5,7 @@ import { importsOf, listFiles } from "./cycles.ts";
 const LAYERS = [
   "core/",
   "effects/base/",
+  "effects/wire/",
   "effects/runtime/",
   "effects/kv/",
   "effects/json/",
@@ -40,7 +41,6 @@ const BASE_LAYERS = [
 const RUNTIME_LAYERS = [
   "own_fields.ts",
   "telemetry/",
-  "wire/",
   "session/",
   "storage/",
   "transport/",

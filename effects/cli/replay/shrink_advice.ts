@@ -4,7 +4,7 @@ import type { Target } from "../../replay/edit/target.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { isFaultOfMachine } from "../../replay/message_log/report/machine_faults.ts";
 import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
-import { isPeerType } from "../../runtime/wire/message_table.ts";
+import { isPeerType } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 
 export const GUIDE = "docs/guides/replay.md";

@@ -10,7 +10,7 @@
 import { Buffer } from "node:buffer";
 import type { Bytes } from "../../../core/entry.ts";
 import { isObject } from "../../json/struct.ts";
-import { checksum } from "../../runtime/wire/checksum.ts";
+import { checksum } from "../../wire/checksum.ts";
 import type { HostWrite } from "../storage/storage.ts";
 
 const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];

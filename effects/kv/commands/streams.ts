@@ -1,7 +1,7 @@
 // Streams, without consumer groups. The first tree maps ids to fields, and the second holds three counters.
 import type { Bytes } from "../../../core/entry.ts";
-import { Reader } from "../../runtime/wire/reader.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import { readList, writeList } from "../engine/call_codec.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
 import { command, parent } from "../engine/definition.ts";

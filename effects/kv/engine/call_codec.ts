@@ -10,8 +10,8 @@
 // `Run` is the command of kind 17. The semantics and limits of commands and of Lua are part of this format.
 import type { Bytes } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
-import type { Reader } from "../../runtime/wire/reader.ts";
-import type { Writer } from "../../runtime/wire/writer.ts";
+import type { Reader } from "../../wire/reader.ts";
+import type { Writer } from "../../wire/writer.ts";
 import { readInt64, writeInt64 } from "../machine/int64.ts";
 import type { Call } from "./call.ts";
 import type { RespReply } from "./reply.ts";

@@ -1,6 +1,6 @@
 // Conversions between the words of a request and strings or numbers.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { Slab } from "../../runtime/wire/slab.ts";
+import { Slab } from "../../wire/slab.ts";
 
 // Doubles are formatted and parsed as by C's `printf` and `strtod`. JavaScript rounds ties differently.
 const BITS = new DataView(new ArrayBuffer(8));

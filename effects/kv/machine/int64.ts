@@ -2,9 +2,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Reader } from "../../runtime/wire/reader.ts";
-import { WireError } from "../../runtime/wire/wire_error.ts";
-import type { Writer } from "../../runtime/wire/writer.ts";
+import type { Reader } from "../../wire/reader.ts";
+import { WireError } from "../../wire/wire_error.ts";
+import type { Writer } from "../../wire/writer.ts";
 import { asLatin1, fromLatin1, parseSafe } from "../engine/words.ts";
 
 /** A sign and 19 digits. */

@@ -10,8 +10,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
-import { Reader } from "../../runtime/wire/reader.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import { readList } from "../engine/call_codec.ts";
 import type { Steps } from "../engine/steps.ts";
 import { withUint48 } from "../engine/words.ts";

@@ -7,8 +7,8 @@
 // query        128 and kind and family (1) · number of keys · each key
 // ```
 import * as O from "fp-ts/lib/Option.js";
-import { Reader } from "../../runtime/wire/reader.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import { COLUMN_FAMILIES } from "../store/pair.ts";
 import type { Expectation, KvCommand, Run, Transaction, TransactionStep } from "./command.ts";
 

@@ -9,7 +9,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { isInstance } from "../../base/realm.ts";
 import { decodeEnvelope } from "../../runtime/session/envelope.ts";
 import { isStamped, readStamp, type Stamped } from "../../runtime/session/stamp.ts";
-import { readFormat } from "../../runtime/wire/version.ts";
+import { readFormat } from "../../wire/version.ts";
 import type { Events } from "./events/log_event.ts";
 import { LogFold } from "./fold/log_fold.ts";
 import type { DiskMode } from "./formats/native/log_line.ts";

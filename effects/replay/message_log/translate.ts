@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { markShell } from "../../json/shell_marks.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import type { Version } from "../../runtime/wire/version.ts";
+import type { Version } from "../../wire/version.ts";
 import { entryOf } from "../common/entry_of.ts";
 import { PackedNumbers } from "../common/packed_numbers.ts";
 import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";

@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { equalBytes } from "../../base/bytes.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
-import { FORMATS, startsWithMagic } from "../../runtime/wire/version.ts";
+import { FORMATS, startsWithMagic } from "../../wire/version.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
 import { SEGMENT_SUFFIX, sequenceOf } from "../recording/segment_name.ts";
 import { ARCHIVE, isArchive } from "./archives.ts";

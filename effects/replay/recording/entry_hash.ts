@@ -2,7 +2,7 @@
 // therefore yields the same results.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
-import { typeCode } from "../../runtime/wire/entry.ts";
+import { typeCode } from "../../wire/entry.ts";
 import { Hasher } from "./hash.ts";
 import { hasPayload, LeftOut, type Payloads } from "./payload.ts";
 

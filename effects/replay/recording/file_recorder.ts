@@ -9,8 +9,8 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Recorder } from "../../runtime/node/contract/settings.ts";
-import { writeFormat } from "../../runtime/wire/version.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { writeFormat } from "../../wire/version.ts";
+import { Writer } from "../../wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { PayloadStripper } from "./payload.ts";
 import { VERSION } from "../../base/version.ts";
@@ -19,8 +19,8 @@ import { beginSteps, endSteps, writeEnd, writeFramed, writeGap, writeSegment } f
 import { SegmentFiles } from "./segment_files.ts";
 import { StepChecks } from "./step_checks.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
-import { beginFrame, endFrame } from "../../runtime/wire/frame.ts";
-import { writeMessage } from "../../runtime/wire/message.ts";
+import { beginFrame, endFrame } from "../../wire/frame.ts";
+import { writeMessage } from "../../wire/message.ts";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
 /** At this size, a frame is closed and a flush is scheduled. */

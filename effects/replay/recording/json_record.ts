@@ -8,7 +8,7 @@ import { node } from "./json_node.ts";
 import { type JsonCodec, nonNegativeInteger, option } from "../../json/values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
 import { avalanche, type Hash, HIGH_SEED } from "./hash.ts";
-import { FORMATS, type Version } from "../../runtime/wire/version.ts";
+import { FORMATS, type Version } from "../../wire/version.ts";
 
 /** The version that is written, which the binary form shares. 1.1 added text checksums and the final line. */
 export const JSON_VERSION: Version = FORMATS.recording.newest;

@@ -1,7 +1,7 @@
 // Writes keyframes: the state immediately, then its log in slices.
 import type { EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
-import type { Writer } from "../../runtime/wire/writer.ts";
+import type { Writer } from "../../wire/writer.ts";
 import type { PayloadStripper } from "./payload.ts";
 import type { KeyframeRecord } from "./record.ts";
 import { writeEntriesRecord, writeFramed, writeKeyframe } from "./record_codec.ts";

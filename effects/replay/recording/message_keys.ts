@@ -7,10 +7,10 @@ import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "./hash.ts";
 import { PayloadStripper } from "./payload.ts";
-import { typeCode } from "../../runtime/wire/entry.ts";
-import { writeMessage } from "../../runtime/wire/message.ts";
-import { type HasOnly, type HeaderName, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { typeCode } from "../../wire/entry.ts";
+import { writeMessage } from "../../wire/message.ts";
+import { type HasOnly, type HeaderName, MESSAGE_TYPES } from "../../wire/message_table.ts";
+import { Writer } from "../../wire/writer.ts";
 
 /** The tag for messages that are hashed through their wire encoding. */
 const ENCODED = 0;

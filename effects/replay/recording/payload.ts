@@ -11,12 +11,12 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
-import { buildMessage } from "../../runtime/wire/message_fields.ts";
-import { fieldsOf, type Kind, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
-import { decode } from "../../runtime/wire/reader.ts";
-import type { Reader } from "../../runtime/wire/reader.ts";
-import { WireError } from "../../runtime/wire/wire_error.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { buildMessage } from "../../wire/message_fields.ts";
+import { fieldsOf, type Kind, MESSAGE_TYPES, type Values } from "../../wire/message_table.ts";
+import { decode } from "../../wire/reader.ts";
+import type { Reader } from "../../wire/reader.ts";
+import { WireError } from "../../wire/wire_error.ts";
+import { Writer } from "../../wire/writer.ts";
 import * as E from "fp-ts/lib/Either.js";
 import { type Hash, Hasher } from "./hash.ts";
 

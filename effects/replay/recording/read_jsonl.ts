@@ -15,7 +15,7 @@ import {
 } from "./json_record.ts";
 import type { JsonCodec } from "../../json/values.ts";
 import { isBlank } from "../../base/input/text_lines.ts";
-import { FORMATS } from "../../runtime/wire/version.ts";
+import { FORMATS } from "../../wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
 
 /** The last field of a line, which holds the checksum of all text before it. */

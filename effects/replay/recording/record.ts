@@ -7,7 +7,7 @@ import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { describePlace, type Place, Problem, recognizeAcrossCopies } from "../../base/problem.ts";
-import type { Version } from "../../runtime/wire/version.ts";
+import type { Version } from "../../wire/version.ts";
 import type { Payloads } from "./payload.ts";
 import type { Hashes } from "./step_checks.ts";
 

@@ -9,15 +9,15 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
-import { beginFrame, endFrame } from "../../runtime/wire/frame.ts";
-import { readEntries, readEntryId, writeEntries, writeEntryId } from "../../runtime/wire/entry.ts";
-import { Enumeration } from "../../runtime/wire/enumeration.ts";
-import { readMessage } from "../../runtime/wire/message.ts";
-import { readNode, writeNode } from "../../runtime/wire/node.ts";
-import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../runtime/wire/option.ts";
-import type { Reader } from "../../runtime/wire/reader.ts";
-import { FORMATS, type Version } from "../../runtime/wire/version.ts";
-import type { Writer } from "../../runtime/wire/writer.ts";
+import { beginFrame, endFrame } from "../../wire/frame.ts";
+import { readEntries, readEntryId, writeEntries, writeEntryId } from "../../wire/entry.ts";
+import { Enumeration } from "../../wire/enumeration.ts";
+import { readMessage } from "../../wire/message.ts";
+import { readNode, writeNode } from "../../wire/node.ts";
+import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../wire/option.ts";
+import type { Reader } from "../../wire/reader.ts";
+import { FORMATS, type Version } from "../../wire/version.ts";
+import type { Writer } from "../../wire/writer.ts";
 import type { Hash } from "./hash.ts";
 import { entriesWithPlaceholders, type Payloads, withPlaceholders } from "./payload.ts";
 import type {

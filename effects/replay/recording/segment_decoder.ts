@@ -1,9 +1,9 @@
 // A streaming decoder for one segment. Also runs in browsers.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { FRAME_HEADER, frameAt } from "../../runtime/wire/frame.ts";
-import { decode } from "../../runtime/wire/reader.ts";
-import { FORMAT_HEADER, readFormat, type Version } from "../../runtime/wire/version.ts";
+import { FRAME_HEADER, frameAt } from "../../wire/frame.ts";
+import { decode } from "../../wire/reader.ts";
+import { FORMAT_HEADER, readFormat, type Version } from "../../wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type SegmentRecord, type WrittenRecord } from "./record.ts";
 import { readRecord } from "./record_codec.ts";
 

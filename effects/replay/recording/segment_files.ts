@@ -7,7 +7,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { type Disk, DiskError, type DiskFile, vacate } from "../../base/disk/disk.ts";
 import { contentOf } from "../../base/disk/content_of.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { FORMATS } from "../../runtime/wire/version.ts";
+import { FORMATS } from "../../wire/version.ts";
 import { SegmentDecoder } from "./segment_decoder.ts";
 import { segmentName, sequenceOf } from "./segment_name.ts";
 

@@ -7,12 +7,12 @@ import type { Options } from "../../../core/options.ts";
 import type { Inflights } from "../../../core/inflights.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { writeConfiguration } from "../../runtime/wire/configuration.ts";
-import { ELECTION, hasElectionState, LEASE, SUCCESSION } from "../../runtime/wire/election.ts";
-import { ROLE_NAMES } from "../../runtime/wire/names.ts";
-import { writeOptions } from "../../runtime/wire/options.ts";
-import { writeSnapshot } from "../../runtime/wire/snapshot.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { writeConfiguration } from "../../wire/configuration.ts";
+import { ELECTION, hasElectionState, LEASE, SUCCESSION } from "../../wire/election.ts";
+import { ROLE_NAMES } from "../../wire/names.ts";
+import { writeOptions } from "../../wire/options.ts";
+import { writeSnapshot } from "../../wire/snapshot.ts";
+import { Writer } from "../../wire/writer.ts";
 import { Hasher } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 

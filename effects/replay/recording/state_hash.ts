@@ -1,8 +1,8 @@
 // Hashes a complete state: the log entry by entry, and the rest through its wire encoding.
 import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
-import { writeNode } from "../../runtime/wire/node.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { writeNode } from "../../wire/node.ts";
+import { Writer } from "../../wire/writer.ts";
 import { type Hash, Hasher } from "./hash.ts";
 import { LogHash } from "./log_hash.ts";
 import type { Payloads } from "./payload.ts";

@@ -6,10 +6,10 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import { type Payloads, PayloadStripper, withPlaceholders } from "../recording/payload.ts";
-import { readMessage, writeMessage } from "../../runtime/wire/message.ts";
-import { Reader } from "../../runtime/wire/reader.ts";
-import { WireError } from "../../runtime/wire/wire_error.ts";
-import { Writer } from "../../runtime/wire/writer.ts";
+import { readMessage, writeMessage } from "../../wire/message.ts";
+import { Reader } from "../../wire/reader.ts";
+import { WireError } from "../../wire/wire_error.ts";
+import { Writer } from "../../wire/writer.ts";
 
 export interface Block {
   /** The zero-based position of the first step in the node's track. */

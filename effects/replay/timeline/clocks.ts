@@ -1,7 +1,7 @@
 // Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
 // time. Messages constrain the offsets, because none is received before it is sent.
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { Track, TrackRun } from "./track.ts";
 
 /** A run, or a part of one. All its steps get the same offset. */

@@ -4,7 +4,7 @@
 // Runs belong together unless something proves otherwise: different cluster ids, two nodes that used one id at the same
 // time, or a bootstrap after other nodes had committed entries.
 import { groupBy } from "../../base/group_by.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { RecordingError } from "../recording/record.ts";
 import type { Replacement } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";

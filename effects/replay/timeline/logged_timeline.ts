@@ -10,7 +10,7 @@ import type { Message, MessageType, PeerMessage } from "../../../core/message.ts
 import type { Node } from "../../../core/node.ts";
 import type { RoleName } from "../../../core/outbox.ts";
 import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { follower } from "../message_log/formats/foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/events/log_event.ts";
 import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check/checked_log.ts";

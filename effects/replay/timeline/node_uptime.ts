@@ -1,7 +1,7 @@
 // Tracks when each node was running, to distinguish network loss from a stopped receiver.
 import type { NodeId } from "../../../core/entry.ts";
 import { shellOf } from "../../json/shell_marks.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import type { StepOrder } from "./order.ts";
 import type { Fate } from "./timeline.ts";

@@ -5,7 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import { shellOf } from "../../json/shell_marks.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
 import { countUpTo, lastUpTo } from "../common/binary_search.ts";
 import { forEachSent } from "../common/message_origin.ts";

@@ -2,7 +2,7 @@
 //
 // A log has no record of that decision, so such an append is not known to be lost if it never arrives.
 import type { NodeId } from "../../../core/entry.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { SegmentRecord } from "../recording/record.ts";
 import { APPEND_KINDS, type Track } from "./track.ts";

@@ -158,7 +158,7 @@ export interface TimelineRun {
 export interface TimelineColumns {
   /** The position of the node in {@linkcode Timeline.nodes}. */
   readonly node: Uint16Array;
-  /** The type of the message, as the tag that `effects/runtime/wire/message_table.ts` gives it. */
+  /** The type of the message, as the tag that `effects/wire/message_table.ts` gives it. */
   readonly message: Uint8Array;
   /** The number of the step that sent the message; 0 if there is none. */
   readonly cause: Int32Array;

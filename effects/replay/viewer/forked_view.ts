@@ -14,8 +14,8 @@ import {
   type TimelineStep,
 } from "../timeline/timeline.ts";
 import { marksOf } from "../timeline/track.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { ROLE_NAMES } from "../../runtime/wire/names.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
+import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../common/message_origin.ts";
 import { findStep } from "../timeline/index/steps.ts";
 

@@ -1,6 +1,6 @@
 // Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
 import { lengthOf } from "../../runtime/diagnosis/span.ts";
-import { ROLE_NAMES } from "../../runtime/wire/names.ts";
+import { ROLE_NAMES } from "../../wire/names.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { isOver, uptimesOf } from "../timeline/index/runs.ts";
 import { hasTicks, stepsWhere, timeAt, type TimelineOutline } from "../timeline/index/steps.ts";

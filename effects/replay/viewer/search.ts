@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";

@@ -16,7 +16,7 @@ import { readRecords, snapshotContents, SystemState } from "../node/state/system
 import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
-import { WireError } from "../wire/wire_error.ts";
+import { WireError } from "../../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../../base/clock/clock.ts";
 import { type ClusterRecord, EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";

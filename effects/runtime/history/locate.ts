@@ -7,7 +7,7 @@ import { promptsToRead } from "../../base/platform/permissions.ts";
 import { hasMagic } from "../storage/file_header.ts";
 import { sequenceOf } from "../storage/log/segment.ts";
 import { snapshotName } from "../storage/snapshots/snapshot_format.ts";
-import { FORMAT_HEADER } from "../wire/version.ts";
+import { FORMAT_HEADER } from "../../wire/version.ts";
 import { listInWords } from "../../base/words.ts";
 import { openReadOnly } from "./read_only.ts";
 

@@ -20,7 +20,7 @@ import {
   type WatchingHandler,
 } from "../transport/connection_watcher.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
-import { isForwarded } from "../wire/message_table.ts";
+import { isForwarded } from "../../wire/message_table.ts";
 import type { ChangeRequests } from "./admin/change_requests.ts";
 import type { ClusterGuard } from "./peers/admission.ts";
 import type { ApplyProgress } from "./replica/apply.ts";

@@ -19,9 +19,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
-import { decode, type Reader } from "../wire/reader.ts";
-import { Slab } from "../wire/slab.ts";
-import { Writer } from "../wire/writer.ts";
+import { decode, type Reader } from "../../wire/reader.ts";
+import { Slab } from "../../wire/slab.ts";
+import { Writer } from "../../wire/writer.ts";
 
 /** A command without a session. */
 export interface Plain extends Tagged<"Plain"> {

@@ -7,8 +7,8 @@
 // The system record `time` holds the log time, the age, the retention, the number of resets and the reply cache limit.
 // The record of a session ends with the age at which it was last used. In older records, a missing number of resets or
 // age is 0.
-import { Reader } from "../wire/reader.ts";
-import { Writer } from "../wire/writer.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { Arrival } from "./envelope.ts";
 import type { Stamp } from "./stamp.ts";
 import type { SystemRecord } from "./system_record.ts";

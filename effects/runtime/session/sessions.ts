@@ -6,9 +6,9 @@
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
-import { Reader } from "../wire/reader.ts";
-import { Slab } from "../wire/slab.ts";
-import { Writer } from "../wire/writer.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Slab } from "../../wire/slab.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { Retention } from "./stamp.ts";

@@ -11,9 +11,9 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { decode } from "../wire/reader.ts";
-import { Slab } from "../wire/slab.ts";
-import { Writer } from "../wire/writer.ts";
+import { decode } from "../../wire/reader.ts";
+import { Slab } from "../../wire/slab.ts";
+import { Writer } from "../../wire/writer.ts";
 
 /** Limits on the session table. They are written to the log so that replicas with different settings stay equal. */
 export interface Retention {

@@ -8,10 +8,10 @@
 // not mistaken for a newer format.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { beginFrame, endFrame, frameAt } from "../wire/frame.ts";
-import { Reader } from "../wire/reader.ts";
-import { FORMAT_HEADER, type FormatName, FORMATS, readFormat, type Version, writeFormat } from "../wire/version.ts";
-import type { Writer } from "../wire/writer.ts";
+import { beginFrame, endFrame, frameAt } from "../../wire/frame.ts";
+import { Reader } from "../../wire/reader.ts";
+import { FORMAT_HEADER, type FormatName, FORMATS, readFormat, type Version, writeFormat } from "../../wire/version.ts";
+import type { Writer } from "../../wire/writer.ts";
 
 const VERSION = 4;
 

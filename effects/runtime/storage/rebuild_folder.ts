@@ -6,9 +6,9 @@ import { type Bytes, type Entry, type EntryId, ORIGIN } from "../../../core/entr
 import { Log } from "../../../core/log.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { contentOf } from "../../base/disk/content_of.ts";
-import { readEntryId, writeEntryId } from "../wire/entry.ts";
-import { Reader } from "../wire/reader.ts";
-import { Writer } from "../wire/writer.ts";
+import { readEntryId, writeEntryId } from "../../wire/entry.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "./folder.ts";
 import { LogMetadata, type LogState, stillLost } from "./log/log_metadata.ts";
 import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./log/record.ts";

@@ -4,7 +4,7 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { Message } from "../../replay/message_log/formats/native/message.ts";
 import { isObject } from "../../json/struct.ts";
-import { fieldsOf, flagsOf, isPeerType, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { fieldsOf, flagsOf, isPeerType, MESSAGE_TYPES } from "../../wire/message_table.ts";
 
 /** A message, or a value that may hold one in an unknown encoding. */
 export type Part = { readonly message: PeerMessage } | { readonly opaque: unknown };

@@ -7,7 +7,7 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { readPacket } from "../../runtime/transport/tcp/packet.ts";
-import { decode, frameAt } from "../../runtime/wire/mod.ts";
+import { decode, frameAt } from "../../wire/mod.ts";
 import { type Link, Links } from "../trials/links.ts";
 
 export interface NetworkOptions {

@@ -11,7 +11,7 @@ import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import type { Transport, TransportHandler } from "../../../effects/runtime/transport/transport.ts";
-import { encode, writeMessage } from "../../../effects/runtime/wire/mod.ts";
+import { encode, writeMessage } from "../../../effects/wire/mod.ts";
 import { right } from "../../support/either.ts";
 import { FOLDER } from "../../runtime/storage/opening.ts";
 import { CURRENT, type Release, seeingVersion } from "./release.ts";

@@ -10,7 +10,7 @@ import * as kv from "../../../effects/kv/mod.ts";
 import * as raft from "../../../effects/mod.ts";
 import { FEATURE_VERSIONS, SUPPORTED_VERSION, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
 import type { PeerIdentity, TransportHandler } from "../../../effects/runtime/transport/transport.ts";
-import * as wire from "../../../effects/runtime/wire/mod.ts";
+import * as wire from "../../../effects/wire/mod.ts";
 import { git } from "../releases.ts";
 
 export interface Release {

@@ -5,7 +5,7 @@ import { kvStateMachine, sqliteStore } from "../../../effects/kv/mod.ts";
 import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { storeParts, toParts } from "../../../effects/kv/store/sqlite/pending_rows.ts";
 import { concatBytes } from "../../../effects/base/bytes.ts";
-import { checksum } from "../../../effects/runtime/wire/checksum.ts";
+import { checksum } from "../../../effects/wire/checksum.ts";
 import { bytes } from "../../support/bytes.ts";
 import { left } from "../../support/either.ts";
 import { apply, countOf, pairsOf, set } from "./kv_support.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../effects/replay/common/difference.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import { everyChange } from "../recording/mutations.ts";
-import * as samples from "../../runtime/wire/samples.ts";
+import * as samples from "../../wire/samples.ts";
 
 const { follower, leader } = samples.NODES;
 

@@ -4,7 +4,7 @@ import { reducersDiffer } from "../../../effects/replay/edit/first_difference.ts
 import { placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
 import { describeWrongStep, DetailedReplay, withGuess } from "../../../effects/replay/edit/wrong_step.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
+import { observable } from "../../wire/round_trip.ts";
 import { chaos } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";
 import { landingTest } from "../../support/tiers.ts";

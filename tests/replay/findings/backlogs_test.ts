@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { backlogs } from "../../../effects/replay/findings/progress_facts.ts";
 import type { RecordedCluster } from "../../../effects/replay/findings/recorded_cluster.ts";
-import { ROLE_NAMES } from "../../../effects/runtime/wire/names.ts";
+import { ROLE_NAMES } from "../../../effects/wire/names.ts";
 
 /** Whether a leader that keeps this backlog for five seconds is reported as overloaded. */
 function isOverloaded(entries: number, kib: number, commitsPerSecond: number, isInBursts = false): boolean {

@@ -17,7 +17,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
+import { observable } from "../../wire/round_trip.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { LEADER_CRASHED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

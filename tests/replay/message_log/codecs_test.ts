@@ -7,7 +7,7 @@ import { bootstrap, DEFAULT_OPTIONS as options, type Message as AnyMessage, step
 import { Effect, Message, Node } from "../../../effects/replay/message_log/mod.ts";
 import { describeErrors } from "../../../effects/json/errors.ts";
 import { left, right } from "../../support/either.ts";
-import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../runtime/wire/samples.ts";
+import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../wire/samples.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 import { landingTest } from "../../support/tiers.ts";
 

@@ -12,7 +12,7 @@ import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { LeftOut, payloadHash } from "../../../effects/replay/recording/payload.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
-import { anyMessage } from "../../runtime/wire/arbitraries.ts";
+import { anyMessage } from "../../wire/arbitraries.ts";
 import { printRuns, randomConvention } from "../conventions/conventions.ts";
 import { simulate } from "../conventions/homemade_raft.ts";
 import { randomFrom } from "../conventions/runs.ts";

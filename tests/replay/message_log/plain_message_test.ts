@@ -3,7 +3,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import fc from "fast-check";
 import { Message } from "../../../effects/replay/message_log/mod.ts";
 import { plainMessage } from "../../../effects/replay/message_log/formats/native/plain_message.ts";
-import { anyMessage } from "../../runtime/wire/arbitraries.ts";
+import { anyMessage } from "../../wire/arbitraries.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 

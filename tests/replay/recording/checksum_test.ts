@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { crc32 } from "node:zlib";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import { checksum, tableChecksum } from "../../../effects/runtime/wire/checksum.ts";
+import { checksum, tableChecksum } from "../../../effects/wire/checksum.ts";
 
 Deno.test("native and fallback checksums match zlib at any length and offset", () => {
   const random = seededRandom(3);

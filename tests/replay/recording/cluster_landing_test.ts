@@ -11,8 +11,8 @@ import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts
 import { type Payloads, type PlacedRecord, replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { addSummary, emptySummary } from "../../../effects/replay/recording/summary.ts";
-import { encode, writeMessage, writeNode } from "../../../effects/runtime/wire/mod.ts";
-import { writeOutbox } from "../../runtime/wire/outbox_codec.ts";
+import { encode, writeMessage, writeNode } from "../../../effects/wire/mod.ts";
+import { writeOutbox } from "../../wire/outbox_codec.ts";
 import { right } from "../../support/either.ts";
 import { Cluster, type Wishes } from "../../runtime/node/cluster.ts";
 import { recordsOn } from "./node_runs.ts";

@@ -10,9 +10,9 @@ import {
   replayRecords,
 } from "../../../effects/replay/recording/mod.ts";
 import { exportLines } from "../../../effects/replay/recording/mod.ts";
-import { beginFrame, endFrame, frameAt } from "../../../effects/runtime/wire/frame.ts";
-import { FORMAT_HEADER, writeFormat } from "../../../effects/runtime/wire/version.ts";
-import { Writer } from "../../../effects/runtime/wire/writer.ts";
+import { beginFrame, endFrame, frameAt } from "../../../effects/wire/frame.ts";
+import { FORMAT_HEADER, writeFormat } from "../../../effects/wire/version.ts";
+import { Writer } from "../../../effects/wire/writer.ts";
 import { randomNodeRuns, record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";

@@ -10,9 +10,9 @@ import { type PlacedRecord, RecordingError } from "../../../effects/replay/recor
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
-import { anyMessage } from "../../runtime/wire/arbitraries.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
-import * as samples from "../../runtime/wire/samples.ts";
+import { anyMessage } from "../../wire/arbitraries.ts";
+import { observable } from "../../wire/round_trip.ts";
+import * as samples from "../../wire/samples.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 import { landingTest } from "../../support/tiers.ts";

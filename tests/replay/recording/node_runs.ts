@@ -23,7 +23,7 @@ import type { Setup } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../support/either.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
+import { observable } from "../../wire/round_trip.ts";
 import { InstantCluster, type NodeRunStep } from "./instant_cluster.ts";
 
 /** One run of a node, with the outcome of every step. */

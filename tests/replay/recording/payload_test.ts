@@ -9,9 +9,9 @@ import {
   PayloadStripper,
   withPlaceholders,
 } from "../../../effects/replay/recording/payload.ts";
-import { encode, Reader, readMessage, writeMessage } from "../../../effects/runtime/wire/mod.ts";
+import { encode, Reader, readMessage, writeMessage } from "../../../effects/wire/mod.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import * as samples from "../../runtime/wire/samples.ts";
+import * as samples from "../../wire/samples.ts";
 
 const COMMAND = proposal(new TextEncoder().encode("SET password secret"));
 const PROPOSALS: readonly Proposal[] = [COMMAND, proposeConfChange(samples.CHANGE), proposal(new Uint8Array(0))];

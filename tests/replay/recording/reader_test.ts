@@ -23,10 +23,10 @@ import {
   writeSegment,
 } from "../../../effects/replay/recording/record_codec.ts";
 import { type Hashes, StepChecks } from "../../../effects/replay/recording/step_checks.ts";
-import { beginFrame, endFrame } from "../../../effects/runtime/wire/frame.ts";
-import { writeMessage } from "../../../effects/runtime/wire/message.ts";
-import { FORMATS, type Version, writeFormat } from "../../../effects/runtime/wire/version.ts";
-import { Writer } from "../../../effects/runtime/wire/writer.ts";
+import { beginFrame, endFrame } from "../../../effects/wire/frame.ts";
+import { writeMessage } from "../../../effects/wire/message.ts";
+import { FORMATS, type Version, writeFormat } from "../../../effects/wire/version.ts";
+import { Writer } from "../../../effects/wire/writer.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../support/either.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";

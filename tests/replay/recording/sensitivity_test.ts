@@ -9,7 +9,7 @@ import { StateDigest } from "../../../effects/replay/recording/state_digest.ts";
 import { stateHash } from "../../../effects/replay/recording/state_hash.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
-import * as samples from "../../runtime/wire/samples.ts";
+import * as samples from "../../wire/samples.ts";
 import { type Changed, everyChange } from "./mutations.ts";
 
 const NODES: readonly Node[] = [...Object.values(samples.NODES), ...nodesOfEachRole(5)];

@@ -10,7 +10,7 @@ import {
   many,
   positions,
 } from "../../../effects/replay/common/describe.ts";
-import * as samples from "../../runtime/wire/samples.ts";
+import * as samples from "../../wire/samples.ts";
 import { listInWords, nodesInWords } from "../../../effects/base/words.ts";
 
 Deno.test("every message, effect and reason has a distinct description", () => {

@@ -12,7 +12,7 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { left, right } from "../../support/either.ts";
 import { sealed } from "../recording/sealed_lines.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
+import { observable } from "../../wire/round_trip.ts";
 import { randomStories, recordStory } from "../stories/timeline_story.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";

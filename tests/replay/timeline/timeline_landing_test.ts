@@ -2,7 +2,7 @@ import { assert, assertEquals, assertExists, assertGreaterOrEqual, assertThrows 
 import type { Message, NodeId } from "../../../core/mod.ts";
 import { MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { observable } from "../../runtime/wire/round_trip.ts";
+import { observable } from "../../wire/round_trip.ts";
 import {
   randomStories,
   recordStory,

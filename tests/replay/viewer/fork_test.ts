@@ -3,7 +3,7 @@ import { forkTimeline } from "../../../effects/replay/edit/fork_timeline.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";
-import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../effects/wire/message_table.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
 import { landingTest } from "../../support/tiers.ts";

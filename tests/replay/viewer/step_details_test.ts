@@ -16,7 +16,7 @@ import { findKeyWrites } from "../../../effects/replay/explain/key_writes.ts";
 import { logWindow, stepDetails } from "../../../effects/replay/viewer/step_details.ts";
 import { find } from "../../../effects/replay/viewer/search.ts";
 import { diagnoseTimeline, NO_DIAGNOSIS } from "../../../effects/replay/viewer/diagnosis.ts";
-import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../effects/wire/message_table.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";

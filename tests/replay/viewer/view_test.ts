@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import type { TimelineRun } from "../../../effects/replay/timeline/timeline.ts";
-import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../effects/wire/message_table.ts";
 import { right } from "../../support/either.ts";
 import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
 import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/role_spans.ts";

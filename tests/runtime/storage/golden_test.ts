@@ -7,9 +7,9 @@ import { writeEntryPart } from "../../../effects/runtime/storage/log/record_part
 import { beginRecord, sealRecord } from "../../../effects/runtime/storage/log/record.ts";
 import { Replay } from "../../../effects/runtime/storage/log/replay_records.ts";
 import { readSegment, readSegmentStart, SEGMENT_HEADER } from "../../../effects/runtime/storage/log/segment.ts";
-import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../../effects/runtime/wire/frame.ts";
-import { FORMAT_HEADER } from "../../../effects/runtime/wire/version.ts";
-import { Writer } from "../../../effects/runtime/wire/writer.ts";
+import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../../effects/wire/frame.ts";
+import { FORMAT_HEADER } from "../../../effects/wire/version.ts";
+import { Writer } from "../../../effects/wire/writer.ts";
 import { left } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { GOLDEN_LIMITS, GOLDEN_OWNER, goldenDisk } from "./golden.ts";

@@ -19,7 +19,7 @@ import {
 } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
-import { decode, encode, FORMATS } from "../../../effects/runtime/wire/mod.ts";
+import { decode, encode, FORMATS } from "../../../effects/wire/mod.ts";
 import { left, some } from "../../support/either.ts";
 import { type Pipe, type PipeWorld, pipeWorld } from "./pipes.ts";
 import { foreignHello, frame, frameOf, hello, introduction, Stranger } from "./stranger.ts";

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.ts";
 import { Outgoing } from "../../../effects/runtime/transport/tcp/outgoing.ts";
-import { FRAME_HEADER } from "../../../effects/runtime/wire/frame.ts";
+import { FRAME_HEADER } from "../../../effects/wire/frame.ts";
 import { heartbeat } from "./world.ts";
 
 /** Returns the bytes written under a frame limit of `limit`, or none if the frame is too large. */

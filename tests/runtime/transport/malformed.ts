@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
-import { FRAME_HEADER, frameAt } from "../../../effects/runtime/wire/mod.ts";
+import { FRAME_HEADER, frameAt } from "../../../effects/wire/mod.ts";
 import { samples } from "./samples.ts";
 import { frame, frameOf, hello } from "./stranger.ts";
 import { bytesOf, installSnapshot } from "./world.ts";

@@ -5,7 +5,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Packet } from "../../../effects/runtime/transport/tcp/packet.ts";
 import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
-import { writeMessage } from "../../../effects/runtime/wire/mod.ts";
+import { writeMessage } from "../../../effects/wire/mod.ts";
 import { some } from "../../support/either.ts";
 import { type Pipe, type PipeWorld, pipeWorld } from "./pipes.ts";
 import { frame, hello, introduction, Stranger } from "./stranger.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { readPacket } from "../../../effects/runtime/transport/tcp/packet.ts";
-import { decode, FRAME_HEADER } from "../../../effects/runtime/wire/mod.ts";
+import { decode, FRAME_HEADER } from "../../../effects/wire/mod.ts";
 import { left, right } from "../../support/either.ts";
 import { goldenFrames, goldenPackets } from "./golden.ts";
 import { frameOf } from "./stranger.ts";

@@ -6,7 +6,7 @@ import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.t
 import { type Introduction, writeIntroduction } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import { type Packet, readPacket, writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
-import { beginFrame, decode, endFrame, type Format, Writer } from "../../../effects/runtime/wire/mod.ts";
+import { beginFrame, decode, endFrame, type Format, Writer } from "../../../effects/wire/mod.ts";
 import { CLUSTER } from "./world.ts";
 
 /** Sends and receives raw packets. */

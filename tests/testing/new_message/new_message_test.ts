@@ -43,11 +43,11 @@ const HANDLED: readonly Patch[] = [{
   find: `    case "TimeoutNow":`,
   replace: `    case "Farewell":\n    case "TimeoutNow":`,
 }, {
-  file: "effects/runtime/wire/message_table.ts",
+  file: "effects/wire/message_table.ts",
   find: "  TimeoutNow: 10,\n",
   replace: "  TimeoutNow: 10,\n  Farewell: 16,\n",
 }, {
-  file: "effects/runtime/wire/message_table.ts",
+  file: "effects/wire/message_table.ts",
   find: "  TimeoutNow: {},\n",
   replace: `  TimeoutNow: {},\n  Farewell: { successor: "node", last: "position?", entries: "proposals" },\n`,
 }, {
@@ -91,11 +91,11 @@ releaseTest("a message that is added in seven files is encoded, recorded, replay
   }
 });
 
-const TABLE = "effects/runtime/wire/message_table.ts";
-const WIRE = "effects/runtime/wire/message.ts";
+const TABLE = "effects/wire/message_table.ts";
+const WIRE = "effects/wire/message.ts";
 const PACKER = "effects/replay/message_log/events/packed_events.ts";
 const HASHES = ["effects/replay/recording/message_keys.ts", "effects/replay/recording/outbox_hash.ts"];
-const REPRESENTATIONS_TEST = "tests/runtime/wire/representations_test.ts";
+const REPRESENTATIONS_TEST = "tests/wire/representations_test.ts";
 
 /** Declares `field` in the interface of a peer message. */
 function declared(type: string, field: string): Patch {

@@ -13,7 +13,7 @@ import {
 } from "../../../effects/replay/recording/mod.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { decodePeerMessage, encode, writeMessage } from "../../../effects/runtime/wire/mod.ts";
+import { decodePeerMessage, encode, writeMessage } from "../../../effects/wire/mod.ts";
 
 export interface Outcome {
   /** The wire encoding in hexadecimal. */

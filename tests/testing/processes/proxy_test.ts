@@ -2,7 +2,7 @@
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
 import { identifySender, ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
-import { beginFrame, endFrame, Writer } from "../../../effects/runtime/wire/mod.ts";
+import { beginFrame, endFrame, Writer } from "../../../effects/wire/mod.ts";
 import { writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import * as O from "fp-ts/lib/Option.js";
 import { testsThatNeed } from "../../support/permissions.ts";

@@ -26,7 +26,7 @@ import { dirname } from "node:path";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { renameFile } from "../../../base/platform/fsync.ts";
-import { checksum } from "../../../runtime/wire/checksum.ts";
+import { checksum } from "../../../wire/checksum.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";
 import { firstUnused, overwrite } from "./database_files.ts";
 import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater, WalContents, withFile } from "./wal_file.ts";

@@ -17,7 +17,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../base/bytes.ts";
 import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { checksum } from "../../../runtime/wire/checksum.ts";
+import { checksum } from "../../../wire/checksum.ts";
 import { blob } from "./blob.ts";
 import { PENDING_VERSION, UNCOMPRESSED_VERSION, VERSION } from "./schema.ts";
 import { encodeRecord, forEachSorted, forEachStored } from "./sorted_records.ts";

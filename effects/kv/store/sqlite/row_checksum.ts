@@ -9,7 +9,7 @@ import { withAccessAdvice } from "../../../base/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { checksum } from "../../../runtime/wire/checksum.ts";
+import { checksum } from "../../../wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
 

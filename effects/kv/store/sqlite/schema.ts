@@ -6,7 +6,7 @@ import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../base/platform/fsync.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { checksum } from "../../../runtime/wire/checksum.ts";
+import { checksum } from "../../../wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
 import { blob } from "./blob.ts";

@@ -1,7 +1,7 @@
 // Log Matching (§5.3).
 import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import { typeCode } from "../../../runtime/wire/entry.ts";
+import { typeCode } from "../../../wire/entry.ts";
 import { entryOf } from "../../common/entry_of.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";

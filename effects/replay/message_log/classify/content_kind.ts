@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { describeOtherCompression } from "../../../base/input/gzip.ts";
 import { decodeLines } from "../../../base/input/text_lines.ts";
-import { FORMATS, startsWithMagic } from "../../../runtime/wire/version.ts";
+import { FORMATS, startsWithMagic } from "../../../wire/version.ts";
 import { isEtcdHeader } from "../../etcd/translate.ts";
 import { HEADER_FIELD } from "../../recording/read_jsonl.ts";
 

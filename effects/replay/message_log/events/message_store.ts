@@ -5,11 +5,11 @@ import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Bytes, type EntryId, type EntryType, NO_BYTES, type Proposal } from "../../../../core/entry.ts";
 import type { Message, MessageType } from "../../../../core/message.ts";
-import { buildMessage, forEachField } from "../../../runtime/wire/message_fields.ts";
-import { fieldsOf, type Kind, mayHaveReason, MESSAGE_TYPES, type Values } from "../../../runtime/wire/message_table.ts";
-import { Reader } from "../../../runtime/wire/reader.ts";
-import { WireError } from "../../../runtime/wire/wire_error.ts";
-import { Writer } from "../../../runtime/wire/writer.ts";
+import { buildMessage, forEachField } from "../../../wire/message_fields.ts";
+import { fieldsOf, type Kind, mayHaveReason, MESSAGE_TYPES, type Values } from "../../../wire/message_table.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { WireError } from "../../../wire/wire_error.ts";
+import { Writer } from "../../../wire/writer.ts";
 import { LeftOut, payloadHash } from "../../recording/payload.ts";
 
 /** An address is the number of a chunk times this, plus an offset. A chunk ends with the message that passes it. */

@@ -7,7 +7,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
-import { extraOf, type FlagName, flagsOf, type HasOnly, type HeaderName } from "../../../runtime/wire/message_table.ts";
+import { extraOf, type FlagName, flagsOf, type HasOnly, type HeaderName } from "../../../wire/message_table.ts";
 import { isSameEntry } from "../../checks/invariants/entries.ts";
 import { LazyList } from "../../common/lazy_list.ts";
 import { PackedNumbers } from "../../common/packed_numbers.ts";

@@ -22,7 +22,7 @@ import {
 import { goToStep, timeToPosition } from "./navigation.ts";
 import { panView, zoomView } from "./view.ts";
 import { MARKS } from "../../timeline/timeline.ts";
-import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
 import type { Branch } from "../protocol.ts";
 import { formatTime } from "./format_time.ts";
 

@@ -9,7 +9,7 @@ import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../..
 import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
-import { isForwarded } from "../../wire/message_table.ts";
+import { isForwarded } from "../../../wire/message_table.ts";
 import type { SystemState } from "../state/system_state.ts";
 
 /** How long to try one of a moved member's addresses before switching to the other. */

@@ -1,6 +1,6 @@
 // Hash functions for comparing replicas.
 import type { Bytes } from "../../../../core/entry.ts";
-import { checksum } from "../../wire/checksum.ts";
+import { checksum } from "../../../wire/checksum.ts";
 
 /**
  * Hashes a stream of chunks. If equal states always produce the same snapshot chunks, a state machine can implement

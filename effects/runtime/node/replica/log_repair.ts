@@ -5,8 +5,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../../core/entry.ts";
-import { readEntries } from "../../wire/entry.ts";
-import { decode } from "../../wire/reader.ts";
+import { readEntries } from "../../../wire/entry.ts";
+import { decode } from "../../../wire/reader.ts";
 import { supports } from "../state/cluster_record.ts";
 import { ask, type PeerParts, RETRY_MS } from "./integrity_requests.ts";
 

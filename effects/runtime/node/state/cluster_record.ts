@@ -21,9 +21,9 @@ import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
-import { readAddresses, writeAddresses } from "../../wire/configuration.ts";
-import { decode, type Reader } from "../../wire/reader.ts";
-import { Writer } from "../../wire/writer.ts";
+import { readAddresses, writeAddresses } from "../../../wire/configuration.ts";
+import { decode, type Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
 
 // ---- Versions ----
 // Cluster versions. A cluster uses a feature only after every member supports it, and from then on refuses nodes that

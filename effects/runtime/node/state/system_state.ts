@@ -8,9 +8,9 @@ import { type SessionLimits, Sessions } from "../../session/sessions.ts";
 import type { SystemRecord } from "../../session/system_record.ts";
 import { MAX_CHUNK_BYTES } from "../../storage/snapshots/snapshot_format.ts";
 import { type Address, type SnapshotFile, StorageFailure } from "../../storage/storage.ts";
-import { readAddresses, readConfiguration, writeAddresses, writeConfiguration } from "../../wire/configuration.ts";
-import { Reader } from "../../wire/reader.ts";
-import { Writer } from "../../wire/writer.ts";
+import { readAddresses, readConfiguration, writeAddresses, writeConfiguration } from "../../../wire/configuration.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
 import {
   type ClusterRecord,
   EMPTY_RECORD,

@@ -4,7 +4,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { HardState } from "../../../../core/outbox.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 import {
   type Base,

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { Persist } from "../../../../core/outbox.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import {
   fingerprint,
   writeCompactedPart,

@@ -9,9 +9,9 @@
 // written, which lets recovery distinguish corruption from a torn write. The checksum chain prevents leftovers of a
 // truncated tail from being read as a continuation of the log.
 import type { Bytes } from "../../../../core/entry.ts";
-import { announcedLength, beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
-import { Reader } from "../../wire/reader.ts";
-import type { Writer } from "../../wire/writer.ts";
+import { announcedLength, beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../../wire/frame.ts";
+import { Reader } from "../../../wire/reader.ts";
+import type { Writer } from "../../../wire/writer.ts";
 import { frameChecksum } from "../file_header.ts";
 
 /** Records are aligned to this many bytes, so that recovery can search for them after a corrupt region. */

@@ -5,11 +5,11 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";
 import type { HardState } from "../../../../core/outbox.ts";
-import { readEntry, readEntryId, writeEntry, writeEntryId } from "../../wire/entry.ts";
-import { readHardState, writeHardState } from "../../wire/hard_state.ts";
-import { readOption, writeOption } from "../../wire/option.ts";
-import type { Reader } from "../../wire/reader.ts";
-import { encode, type Writer } from "../../wire/writer.ts";
+import { readEntry, readEntryId, writeEntry, writeEntryId } from "../../../wire/entry.ts";
+import { readHardState, writeHardState } from "../../../wire/hard_state.ts";
+import { readOption, writeOption } from "../../../wire/option.ts";
+import type { Reader } from "../../../wire/reader.ts";
+import { encode, type Writer } from "../../../wire/writer.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 import { crc32 } from "node:zlib";
 import * as O from "fp-ts/lib/Option.js";

@@ -10,13 +10,13 @@
 //
 // Segments of up to 16 MiB are zero-filled in advance, and deleted once they are fully compacted.
 import type { Bytes } from "../../../../core/entry.ts";
-import { Reader } from "../../wire/reader.ts";
-import { FORMATS, type Version } from "../../wire/version.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { FORMATS, type Version } from "../../../wire/version.ts";
+import { Writer } from "../../../wire/writer.ts";
 import { readFileHeader, writeFileHeader } from "../file_header.ts";
 import type { DiskFile } from "../../../base/disk/disk.ts";
 import { ALIGNMENT, beginRecord, type FoundRecord, recordAt, sealRecord } from "./record.ts";
-import { WireError } from "../../wire/wire_error.ts";
+import { WireError } from "../../../wire/wire_error.ts";
 import type { Replay } from "./replay_records.ts";
 
 /** The size of a segment header in bytes. */

@@ -1,7 +1,7 @@
 // Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
 import type { DiskFile } from "../../../base/disk/disk.ts";
 import { isUnlinked } from "../../../base/disk/unlinked.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
 import { isDiskFull, type StorageHealth } from "../health.ts";

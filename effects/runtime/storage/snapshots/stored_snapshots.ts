@@ -26,7 +26,7 @@ import {
   writeSnapshotHeader,
 } from "./snapshot_format.ts";
 import { type SnapshotFile, type SnapshotReceiver, type SnapshotWriter, StorageFailure } from "../storage.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 

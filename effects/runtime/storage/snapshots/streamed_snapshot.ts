@@ -3,7 +3,7 @@
 // A receiver needs the size in advance, so the state is read twice: once to measure it, and once to send it.
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import { Writer } from "../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import type { SnapshotFile } from "../storage.ts";
 import { NO_CHUNKS, snapshotSize, writeChunk, writeSnapshotEnd, writeSnapshotHeader } from "./snapshot_format.ts";
 

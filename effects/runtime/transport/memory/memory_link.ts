@@ -7,7 +7,7 @@ import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
-import { decodePeerMessage, writeMessage, Writer } from "../../wire/mod.ts";
+import { decodePeerMessage, writeMessage, Writer } from "../../../wire/mod.ts";
 import { checkMessage } from "../check_message.ts";
 import { redialMs } from "../connection_watcher.ts";
 import { HeartbeatEcho } from "../heartbeat_echo.ts";

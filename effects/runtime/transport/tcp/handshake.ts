@@ -23,7 +23,7 @@ import {
   writeAnnouncement,
   writeOption,
   type Writer,
-} from "../../wire/mod.ts";
+} from "../../../wire/mod.ts";
 import { parseAddress } from "../address.ts";
 import { DISCOVERING } from "../refusal.ts";
 import type { LocalNode, PeerIdentity } from "../transport.ts";

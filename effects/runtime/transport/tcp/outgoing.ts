@@ -1,6 +1,6 @@
 // A double-buffered send queue. While one buffer is being written, the other collects the data for the next write.
 import type { PeerMessage } from "../../../../core/message.ts";
-import { beginFrame, endFrame, FRAME_HEADER, WireError, writeMessage, Writer } from "../../wire/mod.ts";
+import { beginFrame, endFrame, FRAME_HEADER, WireError, writeMessage, Writer } from "../../../wire/mod.ts";
 import { beginMessages, type Packet, writePacket } from "./packet.ts";
 import type { Sink } from "./socket.ts";
 

@@ -15,7 +15,7 @@
 // `Hello`, `Welcome`, `Refusal` and the framing must stay compatible across major versions.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage, Tagged } from "../../../../core/message.ts";
-import { type Reader, readPeerMessage, writeMessage, type Writer } from "../../wire/mod.ts";
+import { type Reader, readPeerMessage, writeMessage, type Writer } from "../../../wire/mod.ts";
 import { type Introduction, readIntroduction, type UnknownVersion, writeIntroduction } from "./handshake.ts";
 
 /** The dialer's introduction. */

@@ -6,7 +6,7 @@ import type { LogFields, Logger } from "../../../base/logging/logger.ts";
 import { limitRecentRepeats } from "../../../base/logging/repeats.ts";
 import { randomName } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
-import { FORMATS } from "../../wire/version.ts";
+import { FORMATS } from "../../../wire/version.ts";
 import { type ConnectionWatcher, WATCH_CONNECTIONS, type WatchingHandler } from "../connection_watcher.ts";
 import { Counters, Reachability } from "../peer_state.ts";
 import type { TransportLimits } from "../limits.ts";

@@ -1,7 +1,7 @@
 // Coverage of (message type, role) pairs, and the pairs that are exempt from it.
 import type { MessageType } from "../../../../core/message.ts";
 import type { RoleName } from "../../../../core/outbox.ts";
-import { MESSAGE_TYPES as TAGS } from "../../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES as TAGS } from "../../../wire/message_table.ts";
 import type { Pair, Tally } from "./outcome.ts";
 
 export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];

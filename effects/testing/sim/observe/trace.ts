@@ -6,8 +6,8 @@ import type { Outbox } from "../../../../core/outbox.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import { Hasher, hexadecimal } from "../../../replay/recording/hash.ts";
 import { stateHash } from "../../../replay/recording/state_hash.ts";
-import { writeMessage } from "../../../runtime/wire/message.ts";
-import { Writer } from "../../../runtime/wire/writer.ts";
+import { writeMessage } from "../../../wire/message.ts";
+import { Writer } from "../../../wire/writer.ts";
 
 const MAX_LINES = 200;
 

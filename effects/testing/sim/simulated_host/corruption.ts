@@ -11,7 +11,7 @@ import type { EntryId } from "../../../../core/entry.ts";
 import { LogMetadata } from "../../../runtime/storage/log/log_metadata.ts";
 import { readParts } from "../../../runtime/storage/log/record_parts.ts";
 import { intactRecords } from "../../../runtime/storage/log/segment.ts";
-import { Reader } from "../../../runtime/wire/reader.ts";
+import { Reader } from "../../../wire/reader.ts";
 
 /** A byte on a disk. */
 export interface ByteLocation {

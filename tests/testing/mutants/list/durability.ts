@@ -188,7 +188,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "torn-tail-accepted",
     area: "shell",
-    file: "effects/runtime/wire/frame.ts",
+    file: "effects/wire/frame.ts",
     find: "  if (checksum(bytes, begin, next) !== u32(bytes, at + CRC_AT)) return BAD_CHECKSUM;\n",
     replace: "",
     also: [{

@@ -8,7 +8,7 @@ import type { Log } from "../../../../../core/log.ts";
 import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Persist } from "../../../../../core/outbox.ts";
-import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { isSameEntry } from "../../../checks/invariants/entries.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { isSelfAddressed } from "../../../common/message_origin.ts";

@@ -2,10 +2,10 @@
 import * as t from "io-ts";
 import type { Tagged } from "../../../../../core/message.ts";
 import type * as core from "../../../../../core/outbox.ts";
-import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../../../runtime/wire/codec.ts";
-import { Enumeration } from "../../../../runtime/wire/enumeration.ts";
-import { REJECT_REASONS, ROLE_NAMES } from "../../../../runtime/wire/names.ts";
-import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../../../runtime/wire/reasons.ts";
+import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../../../wire/codec.ts";
+import { Enumeration } from "../../../../wire/enumeration.ts";
+import { REJECT_REASONS, ROLE_NAMES } from "../../../../wire/names.ts";
+import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../../../wire/reasons.ts";
 import { withFieldPaths } from "../../../../json/errors.ts";
 import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } from "../../../../json/values.ts";
 import { LOG_CODECS } from "./dialect.ts";

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../../../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options, options as complete } from "../../../../../core/options.ts";
 import { reasonOf } from "../../../../base/problem.ts";
-import type { Version } from "../../../../runtime/wire/version.ts";
+import type { Version } from "../../../../wire/version.ts";
 import { deepestError, describeErrors, pathOf } from "../../../../json/errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../../../json/values.ts";
 import { isObject, optional, previewJson, required, struct } from "../../../../json/struct.ts";

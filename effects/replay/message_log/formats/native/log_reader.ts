@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../../../core/options.ts";
-import { isPeerType, MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import { isPeerType, MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { listInWords } from "../../../../base/words.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { RecordingError } from "../../../recording/record.ts";

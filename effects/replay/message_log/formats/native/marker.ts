@@ -1,7 +1,7 @@
 // The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/reference/formats.md defines it.
 import * as O from "fp-ts/lib/Option.js";
 import { isObject } from "../../../../json/struct.ts";
-import { tableChecksum } from "../../../../runtime/wire/checksum.ts";
+import { tableChecksum } from "../../../../wire/checksum.ts";
 
 export interface LineId {
   /** The id of the recorder. */

@@ -3,7 +3,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type * as core from "../../../../../core/message.ts";
-import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { withFieldPaths } from "../../../../json/errors.ts";
 import { isObject, previewJson } from "../../../../json/struct.ts";
 import { LOG_CODECS, withPositions } from "./dialect.ts";

@@ -3,13 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { isWhole } from "../../../../../core/entry.ts";
 import type { Message } from "../../../../../core/message.ts";
-import {
-  fieldsOf,
-  HEADER_FIELDS,
-  isPeerType,
-  type Kind,
-  MESSAGE_TYPES,
-} from "../../../../runtime/wire/message_table.ts";
+import { fieldsOf, HEADER_FIELDS, isPeerType, type Kind, MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { isObject } from "../../../../json/struct.ts";
 
 interface Shape {

@@ -1,6 +1,6 @@
 // Rewrites what people write by hand into the form that the message codec reads: the message and field names of the
 // Raft paper's Figure 2, and any JSON value as a command.
-import { MESSAGE_TYPES } from "../../../../runtime/wire/message_table.ts";
+import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { isObject } from "../../../../json/struct.ts";
 
 type Json = Readonly<Record<string, unknown>>;
