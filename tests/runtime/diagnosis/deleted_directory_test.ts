@@ -140,7 +140,7 @@ releaseTest(
     const program = `
     import { fileStorage } from "${source("mod.ts")}";
     import { sqliteStore } from "${source("kv/mod.ts")}";
-    import { isUnlinked } from "${source("runtime/disk/unlinked.ts")}";
+    import { isUnlinked } from "${source("base/disk/unlinked.ts")}";
     const [storage, store] = [await fileStorage("data/raft").open(), await sqliteStore({ folder: "data/kv" })];
     const report = (what) => console.log(what, isUnlinked(storage.right), isUnlinked(store.right.durability));
     Deno.renameSync("../app", "../moved");
