@@ -101,10 +101,10 @@ export type {
   ForwardOptions,
   HostFailure,
   HostLeader,
-  HostMachine,
   HostOptions,
   HostRequestOptions,
   RunningHost,
   StartHostOptions,
 } from "./effects/host/shell/api.ts";
+export type { HostMachine } from "./effects/machine/machine_types.ts";
 export * from "./effects/mod.ts";

@@ -88,11 +88,11 @@ export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts"
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
 export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
-export * from "./runtime/node/contract/state_machine.ts";
-export { stateMachineOf } from "./host/adapter/state_machine_of.ts";
+export * from "./machine/state_machine.ts";
+export { stateMachineOf } from "./machine/adapter/state_machine_of.ts";
 export { readHistory } from "./runtime/history/read_history.ts";
 export type { NodeHistory } from "./runtime/history/node_history.ts";
-export { jsonCodec } from "./runtime/node/contract/json_codec.ts";
+export { jsonCodec } from "./machine/json_codec.ts";
 export * from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";

@@ -32,12 +32,12 @@ export type {
   ForwardOptions,
   HostFailure,
   HostLeader,
-  HostMachine,
   HostOptions,
   HostRequestOptions,
   RunningHost,
   StartHostOptions,
 } from "./shell/api.ts";
+export type { HostMachine } from "../machine/machine_types.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
 export { checkStorage } from "./storage/check_storage.ts";
 export { peerMessageFor, Persist } from "./codecs.ts";

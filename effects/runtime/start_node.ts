@@ -15,7 +15,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { errorLogger } from "../base/logging/writers.ts";
-import { adapterHooksOf } from "./node/contract/adapter_hooks.ts";
+import { adapterHooksOf } from "../machine/adapter_hooks.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
@@ -60,7 +60,7 @@ import {
   reducerOptions,
   type ReplayOptions,
 } from "./node/contract/settings.ts";
-import type { Durability, StateMachine } from "./node/contract/state_machine.ts";
+import type { Durability, StateMachine } from "../machine/state_machine.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";

@@ -6,14 +6,18 @@ const LAYERS = [
   "core/",
   "effects/base/",
   "effects/wire/",
+  "effects/json/",
+  "effects/machine/",
+  "effects/host/",
   "effects/runtime/",
   "effects/kv/",
-  "effects/json/",
-  "effects/host/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
 ];
+
+/** Neither shell imports the other. The order above already keeps `effects/host/` from importing `effects/runtime/`. */
+const SHELLS = { small: "effects/host/", large: "effects/runtime/" };
 
 /** The same rule inside `effects/base/`. A file belongs to the longest entry that its path starts with. */
 const BASE_LAYERS = [
@@ -106,6 +110,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
       for (const url of importsOf(await Deno.readTextFile(new URL(file)), file)) {
         const imported = url.slice(root.href.length);
         const why = whyForbidden(path, imported, "", LAYERS) ??
+          whyOtherShell(path, imported) ??
           whyForbidden(path, imported, "effects/base/", BASE_LAYERS) ??
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
@@ -114,6 +119,11 @@ export async function findWrongImports(root: URL): Promise<string[]> {
     }
   }
   return problems;
+}
+
+function whyOtherShell(path: string, imported: string): string | null {
+  const crosses = path.startsWith(SHELLS.large) && imported.startsWith(SHELLS.small);
+  return crosses ? "what both shells need belongs in effects/machine/ or effects/base/." : null;
 }
 
 /** Null if `path` may import `imported`, or if one of them is outside `directory`. */

@@ -37,7 +37,7 @@ function sources(): readonly { readonly path: string; readonly text: string }[] 
   const root = fileURLToPath(new URL("../../effects/", import.meta.url));
   return readdirSync(root, { recursive: true, encoding: "utf8" })
     .map((path) => path.replaceAll("\\", "/"))
-    .filter((path) => /^(base|wire|runtime|kv)\/.*\.ts$/.test(path) && !path.startsWith("base/logging/"))
+    .filter((path) => /^(base|wire|machine|runtime|kv)\/.*\.ts$/.test(path) && !path.startsWith("base/logging/"))
     .map((path) => ({ path, text: readFileSync(root + path, "utf8") }));
 }
 

@@ -19,7 +19,7 @@ import {
 import { sqliteStore } from "../../kv/store/sqlite_store.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import type { Durability } from "../../runtime/node/contract/state_machine.ts";
+import type { Durability } from "../../machine/state_machine.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { isStateOutdated } from "../../runtime/storage/outdated_state.ts";

@@ -6,7 +6,7 @@ import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
 import type { OpenLock } from "../../base/platform/lock_file.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
-import { refuse } from "../validate.ts";
+import { refuse } from "../../machine/validate.ts";
 import { readContents } from "./contents.ts";
 import { encodeLine, LINE_BREAK } from "./lines.ts";
 import type { Location } from "./location.ts";

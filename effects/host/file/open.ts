@@ -1,6 +1,6 @@
 // Opens the file storage on the real file system.
 import type { HostStorage } from "../storage/storage.ts";
-import { definedOptions, refuse } from "../validate.ts";
+import { definedOptions, refuse } from "../../machine/validate.ts";
 import { openStorage } from "./file_storage.ts";
 import { systemLocation } from "./location.ts";
 

@@ -8,7 +8,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Clock } from "../../base/clock/clock.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import type { HostMachine } from "../../machine/machine_types.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { HostStorage } from "../storage/storage.ts";
 
@@ -73,21 +73,6 @@ export interface ForwardOptions {
    * survive its replacement wherever that is safe. Default: false, so they fail with `NotLeader` on other nodes.
    */
   readonly forward?: boolean;
-}
-
-/** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
-export interface HostMachine<State, Command, Reply> {
-  /** The state before the first command. Each host works on a copy. */
-  readonly initial: State;
-  /**
-   * Returns the next state and the reply. It must be synchronous and deterministic, and may update `state` in place. If
-   * it throws, every host stops at this entry, so report an invalid command in the reply.
-   */
-  readonly apply: (state: State, command: Command, index: number) => readonly [state: State, reply: Reply];
-  /** Converts commands for the log. Default: JSON, which refuses values such as a `Date` or `NaN`. */
-  readonly commandCodec?: Codec<Command>;
-  /** Converts the state for snapshots. Default: JSON, which refuses values such as a `Map`. */
-  readonly stateCodec?: Codec<State>;
 }
 
 /** The leader as one node sees it. It may already have been replaced. */

@@ -14,7 +14,7 @@ import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
 import type { Network } from "./network.ts";
-import type { Replica } from "./replica.ts";
+import type { Replica } from "../../machine/replica.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { snapshotIndex, Snapshots } from "./snapshots.ts";
 import { Stalls } from "./stalls.ts";

@@ -10,7 +10,7 @@ import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../base/options/format_value.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { areDistinctIds, definedOptions, refuse } from "../validate.ts";
+import { areDistinctIds, definedOptions, refuse } from "../../machine/validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
 import type { Driver } from "./driver.ts";
 import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";

@@ -12,7 +12,7 @@ import { systemClock } from "../../base/clock/clock.ts";
 import { FutileWorkWatch } from "../../base/futile_work.ts";
 import { hasMethod } from "../../base/options/guards.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { definedOptions, refuse } from "../validate.ts";
+import { definedOptions, refuse } from "../../machine/validate.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
 import { Deadline, type Limits } from "./deadlines.ts";
 import { failure, FAILURES, invalid, MESSAGES, type Outcome } from "./failures.ts";

@@ -8,7 +8,7 @@ import { isObject } from "../../json/struct.ts";
 import { systemClock } from "../../base/clock/clock.ts";
 import { hasMethod, isFunction } from "../../base/options/guards.ts";
 import { systemRandom } from "../../base/random/random.ts";
-import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../validate.ts";
+import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../../machine/validate.ts";
 import type { StartHostOptions } from "./api.ts";
 
 type GivenOptions = Omit<StartHostOptions<unknown>, "machine">;

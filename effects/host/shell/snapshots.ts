@@ -4,7 +4,7 @@ import { O } from "../../../core/fp_ts.ts";
 import { compaction, keepsWholeLog, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Replica } from "./replica.ts";
+import type { Replica } from "../../machine/replica.ts";
 import type { Warn } from "./settings.ts";
 
 export class Snapshots {

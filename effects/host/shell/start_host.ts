@@ -16,9 +16,10 @@ import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
-import type { HostLeader, HostMachine, HostOptions, RunningHost, StartHostOptions } from "./api.ts";
+import type { HostLeader, HostOptions, RunningHost, StartHostOptions } from "./api.ts";
+import type { HostMachine } from "../../machine/machine_types.ts";
 import * as procedures from "./procedures.ts";
-import { NO_REPLICA, replicaOf } from "./replica.ts";
+import { NO_REPLICA, replicaOf } from "../../machine/replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
 import { Turns } from "./turns.ts";
 

@@ -16,7 +16,7 @@ import { Driver } from "./driver.ts";
 import { ForwardingLeader } from "./forwarding/leader.ts";
 import { ForwardingSender } from "./forwarding/sender.ts";
 import { isFromLeader, Network, type Received } from "./network.ts";
-import type { Replica } from "./replica.ts";
+import type { Replica } from "../../machine/replica.ts";
 import { Requests } from "./requests.ts";
 import type { Settings, Warn } from "./settings.ts";
 

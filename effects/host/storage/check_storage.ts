@@ -6,7 +6,7 @@ import { after } from "../../base/clock/clock.ts";
 import { partsOf } from "../../base/parts_of.ts";
 import { randomName, seededRandom, systemRandom } from "../../base/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
-import { definedOptions, refuse } from "../validate.ts";
+import { definedOptions, refuse } from "../../machine/validate.ts";
 import {
   type Action,
   basicSequences,

@@ -31,7 +31,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import type { Codec } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
 import { Enumeration } from "../../wire/enumeration.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../wire/option.ts";

@@ -8,7 +8,7 @@ import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
 import { notifyStart, ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
-import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../runtime/node/contract/state_machine.ts";
+import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";

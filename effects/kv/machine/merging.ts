@@ -1,6 +1,6 @@
 // Merges concurrent commands into one log entry.
 import * as O from "fp-ts/lib/Option.js";
-import type { CommandMerging } from "../../runtime/node/contract/state_machine.ts";
+import type { CommandMerging } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import { fromLatin1, isWord } from "../engine/words.ts";

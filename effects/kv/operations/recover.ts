@@ -15,7 +15,7 @@ import { type Clock, dateOf, systemClock } from "../../base/clock/clock.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { FEATURE_VERSIONS, firstTermOfEpoch, memberChange } from "../../runtime/node/state/cluster_record.ts";
 import { loadMetadata, saveMetadata } from "../../runtime/node/state/metadata.ts";
-import type { Durability } from "../../runtime/node/contract/state_machine.ts";
+import type { Durability } from "../../machine/state_machine.ts";
 import { SystemState } from "../../runtime/node/state/system_state.ts";
 import type { Problem } from "../../base/problem.ts";
 import { type Random, randomName, systemRandom } from "../../base/random/random.ts";

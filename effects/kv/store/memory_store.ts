@@ -3,7 +3,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
-import type { Durability, Restored, SystemRecord } from "../../runtime/node/contract/state_machine.ts";
+import type { Durability, Restored, SystemRecord } from "../../machine/state_machine.ts";
 import { OrderedMap } from "./ordered_map.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "./snapshot_format.ts";

@@ -15,12 +15,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
-import {
-  type Durability,
-  type Restored,
-  StateCorruption,
-  type SystemRecord,
-} from "../../runtime/node/contract/state_machine.ts";
+import { type Durability, type Restored, StateCorruption, type SystemRecord } from "../../machine/state_machine.ts";
 import { IS_UNLINKED, isMissing, namesOf } from "../../base/disk/unlinked.ts";
 import { NO_SPACE } from "../../base/input/no_space.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
-import type { Durability, Restored, SystemRecord } from "../../runtime/node/contract/state_machine.ts";
+import type { Durability, Restored, SystemRecord } from "../../machine/state_machine.ts";
 import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Pair, Pairs, StoredFamily } from "./pair.ts";
 

@@ -1,13 +1,13 @@
 // Tests a state machine on given commands, on those of a message log, or on a node's history. The runs that find a fault
-// are in `effects/host/machine/`; start at `check_history.ts`.
+// are in `effects/machine/check/`; start at `check_history.ts`.
 import type { Bytes } from "../../../core/entry.ts";
-import { copyData } from "../../host/adapter/copy_data.ts";
-import { checkHistory } from "../../host/machine/check_history.ts";
-import type { Given } from "../../host/machine/copy.ts";
-import type { History, LoggedCommand } from "../../host/machine/history.ts";
-import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../../host/machine_types.ts";
-import { type Replica, replicaOf } from "../../host/shell/replica.ts";
-import { definedOptions, refuse } from "../../host/validate.ts";
+import { copyData } from "../../machine/adapter/copy_data.ts";
+import { checkHistory } from "../../machine/check/check_history.ts";
+import type { Given } from "../../machine/check/copy.ts";
+import type { History, LoggedCommand } from "../../machine/check/history.ts";
+import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../../machine/machine_types.ts";
+import { type Replica, replicaOf } from "../../machine/replica.ts";
+import { definedOptions, refuse } from "../../machine/validate.ts";
 import type { NodeHistory } from "../../runtime/history/node_history.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { committedHistories } from "./committed_histories.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import type { History, RecordedSnapshot } from "../../host/machine/history.ts";
+import type { History, RecordedSnapshot } from "../../machine/check/history.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { isInstance } from "../../base/realm.ts";

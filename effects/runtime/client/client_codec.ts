@@ -6,7 +6,7 @@ import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
-import type { Codec } from "../node/contract/state_machine.ts";
+import type { Codec } from "../../machine/state_machine.ts";
 import { reasonOf } from "../../base/problem.ts";
 
 /**

@@ -12,7 +12,7 @@ import { errorLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
 import { wrongOptions } from "../node/requests/requests.ts";
-import type { Codec } from "../node/contract/state_machine.ts";
+import type { Codec } from "../../machine/state_machine.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { type Random, systemRandom } from "../../base/random/random.ts";
 import { isInstance } from "../../base/realm.ts";

@@ -27,7 +27,7 @@ import { badRequest, type HttpProblem, problem, quote } from "../http/http_probl
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import { both, enumParameter, type Parameters, parseQuery, positiveIntParameter } from "../http/query_string.ts";
 import type { ProposeError, RaftNode, RequestOptions } from "../node/contract/raft_node.ts";
-import type { Codec } from "../node/contract/state_machine.ts";
+import type { Codec } from "../../machine/state_machine.ts";
 import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_queue.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";

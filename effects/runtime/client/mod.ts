@@ -25,7 +25,7 @@ export { type Client, type ClientOptions, connect } from "./connect.ts";
 export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../../base/clock/clock.ts";
 export type { LogFields, Logger, LogLevel } from "../../base/logging/logger.ts";
-export { jsonCodec } from "../node/contract/json_codec.ts";
+export { jsonCodec } from "../../machine/json_codec.ts";
 export type {
   AppliedCommand,
   MissedCommands,
@@ -37,5 +37,5 @@ export type {
   WatchOptions,
   WhyRejected,
 } from "../node/contract/raft_node.ts";
-export type { Codec } from "../node/contract/state_machine.ts";
+export type { Codec } from "../../machine/state_machine.ts";
 export type { Random } from "../../base/random/random.ts";

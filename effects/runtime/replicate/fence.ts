@@ -11,7 +11,7 @@ import { type Clock, wait } from "../../base/clock/clock.ts";
 import { MAX_COUNTED_TERM } from "../node/forming/sole_member.ts";
 import { supports } from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
-import type { Codec, StateMachine } from "../node/contract/state_machine.ts";
+import type { Codec, StateMachine } from "../../machine/state_machine.ts";
 import { formatOf } from "./store_machine.ts";
 
 /** Where a cluster keeps the base of its fences. */

@@ -17,7 +17,7 @@ import type { RaftNode } from "../node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../node/forming/start_over.ts";
 import type { StateReader } from "../node/peers/record_updates.ts";
 import { loadMonitor, startDecodedNode } from "../start_node.ts";
-import type { StateMachine } from "../node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import { Problem } from "../../base/problem.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import type { Storage } from "../storage/storage.ts";

@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
-import type { Batch, StateMachine } from "../node/contract/state_machine.ts";
+import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
 import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";

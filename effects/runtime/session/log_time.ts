@@ -11,7 +11,7 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Arrival } from "./envelope.ts";
 import type { Stamp } from "./stamp.ts";
-import type { SystemRecord } from "./system_record.ts";
+import type { SystemRecord } from "../../machine/system_record.ts";
 
 const RECORD_KEY = "time";
 

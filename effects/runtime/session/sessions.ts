@@ -12,7 +12,7 @@ import { Writer } from "../../wire/writer.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { Retention } from "./stamp.ts";
-import type { SystemRecord } from "./system_record.ts";
+import type { SystemRecord } from "../../machine/system_record.ts";
 
 export type { CachedReply };
 

@@ -9,7 +9,7 @@ import { type ClientHandler, clientHandler } from "../../runtime/client/client_h
 import { connect, jsonCodec } from "../../runtime/client/mod.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { startNode } from "../../runtime/start_node.ts";
-import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import { replicate } from "../../runtime/replicate/replicate.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { tcpTransport } from "../../runtime/transport/mod.ts";

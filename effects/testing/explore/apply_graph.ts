@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { adaptMachine } from "../../runtime/node/contract/later_members.ts";
-import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import { seededRandom } from "../../base/random/random.ts";
 import { position } from "../../replay/checks/invariants/entries.ts";
 import type { App, MachineContext } from "../sim/app.ts";

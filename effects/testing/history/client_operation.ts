@@ -1,6 +1,6 @@
 // The requests and responses of simulated clients.
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import type { QueriedAt } from "../../runtime/node/contract/state_machine.ts";
+import type { QueriedAt } from "../../machine/state_machine.ts";
 
 /** How a client deduplicates retries: not at all (it never retries), with an idempotency key, or with a session. */
 export type WriteMode = "plain" | "keyed" | "session";

@@ -1,6 +1,6 @@
 // The application under simulation: a state machine and generators for client requests.
 import type { Clock } from "../../base/clock/clock.ts";
-import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { ClientOperation } from "../history/client_operation.ts";
 

@@ -6,7 +6,7 @@ import type { Operation, OperationRequest } from "../history/operation.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../kv/mod.ts";
 import { type MemoryStore, memoryStore } from "../../kv/store/memory_store.ts";
 import { kvStateMachine } from "../../kv/machine/kv_state_machine.ts";
-import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { App, MachineContext } from "./app.ts";
 import { asTransaction, commandOf, kvHistory, queryOf } from "./clients/kv_history.ts";

@@ -4,7 +4,7 @@ import type { Check, ClusterView, HostView } from "../../replay/checks/check.ts"
 import type { Clock } from "../../base/clock/clock.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Recorder } from "../../runtime/node/contract/settings.ts";
-import type { StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../machine/state_machine.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { App } from "./app.ts";
 import type { Tally } from "./observe/outcome.ts";

@@ -5,7 +5,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
 import { type KvCommand, kvCommandCodec, type KvReply, kvReplyCodec } from "../../../effects/kv/mod.ts";
-import type { Codec } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { Codec } from "../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";

@@ -4,7 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type KvCommand, type KvReply, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";
-import type { SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { SystemRecord } from "../../../effects/machine/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
 import { apply, cas, countOf, del, type KvMachine, pairsOf, set, valuesOf } from "../store/kv_support.ts";
 import { landingTest } from "../../support/tiers.ts";

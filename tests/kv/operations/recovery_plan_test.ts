@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import { Log } from "../../../core/log.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import type { SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { SystemRecord } from "../../../effects/machine/state_machine.ts";
 import { SystemState } from "../../../effects/runtime/node/state/system_state.ts";
 import {
   type KnownConfiguration,

@@ -11,7 +11,7 @@ import {
   type KvReply,
 } from "../../../effects/kv/mod.ts";
 import type { Expectation, Expire, Lifetime, TransactionStep } from "../../../effects/kv/machine/command.ts";
-import type { StateMachine, SystemRecord } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine, SystemRecord } from "../../../effects/machine/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
 
 const DECODER = new TextDecoder();

@@ -12,7 +12,7 @@ import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WalContents } from "../../../effects/kv/store/sqlite/wal_file.ts";
 import { WalGuard, WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { compareBytes, concatBytes } from "../../../effects/base/bytes.ts";
-import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
 import { times } from "../../support/times.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

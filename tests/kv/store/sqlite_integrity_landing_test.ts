@@ -19,7 +19,7 @@ import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_conn
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import type { KvStore } from "../../../effects/kv/store/store.ts";
 import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
-import { StateCorruption } from "../../../effects/runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 import { left } from "../../support/either.ts";
 import { collect } from "./kv_support.ts";
 import { openSqlite, withSqlite } from "./sqlite_support.ts";

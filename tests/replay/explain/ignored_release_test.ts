@@ -5,7 +5,7 @@ import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import type { StateMachine } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../effects/machine/state_machine.ts";
 import { right } from "../../support/either.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";
 import { timelineOf } from "../stories/timeline_story.ts";

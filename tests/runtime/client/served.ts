@@ -7,7 +7,7 @@ import {
   type ClientHandlerOptions,
 } from "../../../effects/runtime/client/client_handler.ts";
 import { silentLogger } from "../../../effects/base/logging/logger.ts";
-import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
+import { jsonCodec } from "../../../effects/machine/json_codec.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { Cluster, type Wishes } from "../node/cluster.ts";
 

@@ -1,7 +1,7 @@
 /** The state machine used by the runtime's tests. */
 import * as t from "io-ts";
-import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
-import type { StateMachine } from "../../../effects/runtime/node/contract/state_machine.ts";
+import { jsonCodec } from "../../../effects/machine/json_codec.ts";
+import type { StateMachine } from "../../../effects/machine/state_machine.ts";
 
 /** A counter that remembers what was added to it, in order. */
 export class Counter implements StateMachine<number, number, null, number> {

@@ -1,8 +1,8 @@
 import { assert, assertArrayIncludes, assertEquals, assertThrows } from "@std/assert";
 import * as t from "io-ts";
 import { assertExplored, ExplorationFailure, explore } from "../../../effects/testing/explore/mod.ts";
-import { jsonCodec } from "../../../effects/runtime/node/contract/json_codec.ts";
-import type { StateMachine } from "../../../effects/runtime/node/contract/state_machine.ts";
+import { jsonCodec } from "../../../effects/machine/json_codec.ts";
+import type { StateMachine } from "../../../effects/machine/state_machine.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 

@@ -24,7 +24,7 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import { isMissing } from "../../../base/disk/unlinked.ts";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { renameFile } from "../../../base/platform/fsync.ts";
 import { checksum } from "../../../wire/checksum.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";

@@ -12,7 +12,7 @@
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { isMissing } from "../../../base/disk/unlinked.ts";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { readMark } from "./checkpoint_mark.ts";

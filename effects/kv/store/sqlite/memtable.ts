@@ -7,7 +7,7 @@
 //
 // `room` is the capacity reserved for the value, which allows overwriting it in place.
 import type { Bytes } from "../../../../core/entry.ts";
-import type { SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
+import type { SystemRecord } from "../../../machine/state_machine.ts";
 import { Slab } from "../../../wire/slab.ts";
 import { OrderedMap } from "../ordered_map.ts";
 import { RECORD_HEADER, REMOVED, sortedKeys, SUPERSEDED } from "./sorted_records.ts";

@@ -1,7 +1,7 @@
 // The active memtable, the frozen ones that are being flushed, and the last flushed one, which is kept as a read cache
 // because recent writes are likely to be read.
 import type { Bytes } from "../../../../core/entry.ts";
-import type { SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
+import type { SystemRecord } from "../../../machine/state_machine.ts";
 import { hashKey, Memtable } from "./memtable.ts";
 import { compareBytes } from "../../../base/bytes.ts";
 import type { Pair } from "../pair.ts";

@@ -15,7 +15,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { PART_BYTES } from "../../../../core/disk/flush.ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../base/bytes.ts";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { checksum } from "../../../wire/checksum.ts";
 import { blob } from "./blob.ts";

@@ -4,7 +4,7 @@
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
 import { describeNeed, type ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { withAccessAdvice } from "../../../base/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
 import { reasonOf } from "../../../base/problem.ts";

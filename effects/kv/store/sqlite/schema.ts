@@ -3,7 +3,7 @@
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
-import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { SQLITE_FULL_FSYNC } from "../../../base/platform/fsync.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { checksum } from "../../../wire/checksum.ts";

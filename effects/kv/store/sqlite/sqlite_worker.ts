@@ -13,7 +13,7 @@ import { concatBytes } from "../../../base/bytes.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import { accessAdvice, describeFileError, withAccessAdvice } from "../../../base/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
-import { type Restored, StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { type Restored, StateCorruption } from "../../../machine/state_machine.ts";
 import { fsyncDirectory } from "../../../base/platform/fsync.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { type Transferable, Worker } from "node:worker_threads";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { mayRead } from "../../../base/platform/permissions.ts";
 import { StoreFailure } from "../store.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.

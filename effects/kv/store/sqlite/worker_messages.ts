@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import type { StartPhase } from "../../../runtime/node/contract/start_phase.ts";
-import type { Restored, SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
+import type { Restored, SystemRecord } from "../../../machine/state_machine.ts";
 
 /** Locks a directory and opens its database. */
 export interface Open {

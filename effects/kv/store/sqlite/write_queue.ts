@@ -2,7 +2,7 @@
 import { StoreFailure } from "../store.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Memtables } from "./memtables.ts";
-import { StateCorruption } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { storeError } from "./row_checksum.ts";
 
 /** Work that runs after a particular memtable has been flushed. */

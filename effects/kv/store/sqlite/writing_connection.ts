@@ -8,7 +8,7 @@ import type { DatabaseSync } from "node:sqlite";
 import { roomToFlush, roomToRewrite } from "../../../../core/disk/flush.ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
-import { StateCorruption, type SystemRecord } from "../../../runtime/node/contract/state_machine.ts";
+import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { fsyncFile } from "../../../base/platform/fsync.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";

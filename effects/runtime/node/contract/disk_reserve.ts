@@ -3,7 +3,7 @@ import { withReserve } from "../../../../core/disk/reserve.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import type { DiskStatus } from "./raft_node.ts";
-import type { Durability } from "./state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 
 /** The key of a state machine's method that refines `mayGrow`. A symbol cannot collide with a user's field. */
 export const DISK_USE: unique symbol = Symbol("diskUse");

@@ -5,7 +5,7 @@
 // type than the member. A user's method of the same name looks like ours, so new members use symbols as keys.
 import type { Clock } from "../../../base/clock/clock.ts";
 import { type MemberFilter, method, objectWith, withoutCollisions } from "../../own_fields.ts";
-import type { Durability, StateMachine } from "./state_machine.ts";
+import type { Durability, StateMachine } from "../../../machine/state_machine.ts";
 import type { OpenStorage, Storage } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 

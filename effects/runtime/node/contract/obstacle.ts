@@ -4,7 +4,7 @@ import { type Volume, walFillsVolume } from "../../../../core/disk/reserve.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
 import { NO_SPACE, type SpaceLimit } from "../../../base/input/no_space.ts";
-import type { Durability } from "./state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 
 /** A lack of space, another program's connection to the database, or a snapshot that the node itself is reading. */
 export type ObstacleCause = SpaceLimit | "connection" | "snapshot";

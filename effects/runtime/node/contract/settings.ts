@@ -18,7 +18,7 @@ import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
-import type { StateMachine } from "./state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { type OptionTable, withDefaults } from "../../../base/options/decode.ts";
 import { formatValue } from "../../../base/options/format_value.ts";
 import { NODE_SETTINGS } from "./option_table.ts";

@@ -1,7 +1,7 @@
 // Notifies a durable state machine of its node's start. The state is compared with the log only during that start, so a
 // state machine must not delete an older copy of it before the start has succeeded.
 import * as O from "fp-ts/lib/Option.js";
-import type { Durability } from "./state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 
 export type StartPhase = "begun" | "succeeded";
 

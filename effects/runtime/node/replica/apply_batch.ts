@@ -10,10 +10,10 @@ import { isInstance } from "../../../base/realm.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import type { CachedReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
-import type { SystemRecord } from "../../session/system_record.ts";
+import type { SystemRecord } from "../../../machine/system_record.ts";
 import { StorageFailure } from "../../storage/storage.ts";
-import { MachineMisuse } from "../contract/machine_misuse.ts";
-import { type Batch, type Codec, StateCorruption } from "../contract/state_machine.ts";
+import { MachineMisuse } from "../../../machine/machine_misuse.ts";
+import { type Batch, type Codec, StateCorruption } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */

@@ -10,7 +10,7 @@ import { NO_BYTES } from "../../../../core/entry.ts";
 import type { ApplyProgress } from "./apply.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "./disk_space.ts";
 import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";

@@ -42,7 +42,7 @@ import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { DiskStatus } from "../contract/raft_node.ts";
-import type { Durability } from "../contract/state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 
 interface DiskWatchParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };

@@ -12,7 +12,7 @@ import { spaceLimitOf } from "../../../base/input/no_space.ts";
 import { isDiskFull } from "../../storage/health.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { diskOf } from "../contract/disk_reserve.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { restoreMachine, type SystemState } from "../state/system_state.ts";
 
 export interface LoadParts<Command, Reply, Query, Answer> {

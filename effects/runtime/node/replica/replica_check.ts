@@ -13,7 +13,7 @@ import { SUPPORTED_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/c
 import { replyDigest } from "./digest.ts";
 import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
 
 const MAX_DIGESTS = 32;

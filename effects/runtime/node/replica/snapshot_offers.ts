@@ -14,7 +14,7 @@ import {
 import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
-import type { Durability } from "../contract/state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import { type PeerProbes, PROBES_SINCE_MINOR } from "../peers/peer_probes.ts";
 import type { NodeContext } from "../state/engine.ts";

@@ -14,7 +14,7 @@ import { retryDelayMs } from "../../../../core/disk/retries.ts";
 import { type FailedLoad, missingRoom, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
-import type { Durability } from "../contract/state_machine.ts";
+import type { Durability } from "../../../machine/state_machine.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { Applier } from "./apply.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";

@@ -27,7 +27,7 @@ import { stopReason } from "../contract/failures.ts";
 import { deleteSnapshot, storedBytes } from "./load_snapshot.ts";
 import { LogHolds } from "./log_holds.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { snapshotContents } from "../state/system_state.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";

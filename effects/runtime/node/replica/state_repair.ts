@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { Applier } from "./apply.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
-import { StateCorruption } from "../contract/state_machine.ts";
+import { StateCorruption } from "../../../machine/state_machine.ts";
 import { ask, DONOR, type PeerParts, REPAIR_TERM, RETRY_MS } from "./integrity_requests.ts";
 
 const ATTEMPTS_PER_DONOR = 3;

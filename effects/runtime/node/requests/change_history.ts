@@ -8,9 +8,9 @@ import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
-import { type AdapterHooks, adapterHooksOf } from "../contract/adapter_hooks.ts";
+import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const CACHE_SIZE = 1024;

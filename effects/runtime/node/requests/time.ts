@@ -14,7 +14,7 @@ import { supports } from "../state/cluster_record.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 
 // ---- The cluster clock ----
 // A node's estimate of the current log time, and its warnings about wrong clocks.

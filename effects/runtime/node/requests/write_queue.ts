@@ -17,7 +17,7 @@ import { diskUseIn } from "../contract/disk_reserve.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
 import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
-import type { Codec, CommandMerging, StateMachine } from "../contract/state_machine.ts";
+import type { Codec, CommandMerging, StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
 

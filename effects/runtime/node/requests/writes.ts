@@ -38,7 +38,7 @@ import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { Stamping } from "./time.ts";
 import { emptyIfUndecodable, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 

@@ -5,7 +5,7 @@ import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
-import type { SystemRecord } from "../../session/system_record.ts";
+import type { SystemRecord } from "../../../machine/system_record.ts";
 import { MAX_CHUNK_BYTES } from "../../storage/snapshots/snapshot_format.ts";
 import { type Address, type SnapshotFile, StorageFailure } from "../../storage/storage.ts";
 import { readAddresses, readConfiguration, writeAddresses, writeConfiguration } from "../../../wire/configuration.ts";
@@ -19,7 +19,7 @@ import {
   updateRecord,
   writeUpdate,
 } from "./cluster_record.ts";
-import type { StateMachine } from "../contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 
 /** The system state as of the last applied entry. */
 export class SystemState {

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../../base/bytes.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import { OperationLog, strictlyIncreasingTime, WRITE_MODES } from "../../history/operation_log.ts";
 import { Requests } from "../clients/requests.ts";

@@ -1,7 +1,7 @@
 // Applies all commands to a single reference state machine, which must give the same replies and query results as the
 // cluster.
 import { groupBy } from "../../../base/group_by.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation } from "./order.ts";
 import type { ClientOperation, ObservedAnswer, Read } from "../../history/client_operation.ts";

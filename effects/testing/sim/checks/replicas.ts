@@ -4,8 +4,8 @@
 // inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { ADAPTER_HOOKS, adapterHooksOf } from "../../../runtime/node/contract/adapter_hooks.ts";
-import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import { ADAPTER_HOOKS, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";

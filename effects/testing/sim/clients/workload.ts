@@ -1,6 +1,6 @@
 // The default workload: clients in every write mode, and the checker of their results.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { Checker } from "../checks/checker.ts";
 import { monitorServices } from "../checks/services.ts";
 import type { Tally } from "../observe/outcome.ts";

@@ -3,8 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { WhyWaiting } from "../../../../core/forming/reasons.ts";
 import { describeStop } from "../../../runtime/node/contract/failures.ts";
-import { jsonCodec } from "../../../runtime/node/contract/json_codec.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import { jsonCodec } from "../../../machine/json_codec.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { discover } from "../../../runtime/node/forming/discovery.ts";
 import {
   type ClusterMember,

@@ -1,7 +1,7 @@
 // Faults in which a disk or state machine hangs, is slow or is corrupt while the rest of its process keeps running.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
-import { type Codec, StateCorruption, type StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
 
 /** Blocks or delays the completion of one component's operations. */
 class Hang {

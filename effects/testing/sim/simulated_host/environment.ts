@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";

@@ -8,7 +8,7 @@ import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/fai
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { adaptMachine } from "../../../runtime/node/contract/later_members.ts";
 import { startNode } from "../../../runtime/start_node.ts";
-import type { StateMachine } from "../../../runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Random } from "../../../base/random/random.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/a
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
-import type { Codec } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { Codec } from "../../../../effects/machine/state_machine.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../../support/either.ts";
 import { Cluster, type CounterNode, type Wishes } from "../cluster.ts";

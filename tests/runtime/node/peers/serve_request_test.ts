@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { proposal } from "../../../../core/entry.ts";
 import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
-import { jsonCodec } from "../../../../effects/runtime/node/contract/json_codec.ts";
+import { jsonCodec } from "../../../../effects/machine/json_codec.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_rpc.ts";
 import { systemRandom } from "../../../../effects/base/random/random.ts";

@@ -1,7 +1,7 @@
 /** Log compaction keeps the log bounded across restarts, slow transfers and snapshot failures. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import type { Batch, StateMachine, SystemRecord } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { Batch, StateMachine, SystemRecord } from "../../../../effects/machine/state_machine.ts";
 import { right } from "../../../support/either.ts";
 import { Cluster, type CounterNode, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";

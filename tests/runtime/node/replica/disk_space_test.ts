@@ -8,7 +8,7 @@ import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contra
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
 import { nextSteps } from "../../../../effects/runtime/findings/next_steps.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
-import type { Restored } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { Restored } from "../../../../effects/machine/state_machine.ts";
 import { copyOnWriteSystem, spaceOf } from "../../../../effects/base/disk/volume.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";

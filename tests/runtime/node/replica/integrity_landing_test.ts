@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
-import { StateCorruption } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import { StateCorruption } from "../../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";

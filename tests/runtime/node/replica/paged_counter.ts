@@ -8,7 +8,7 @@ import type {
   Restored,
   StateMachine,
   SystemRecord,
-} from "../../../../effects/runtime/node/contract/state_machine.ts";
+} from "../../../../effects/machine/state_machine.ts";
 import { Counter } from "../counter.ts";
 
 export const CHUNKS = 20;

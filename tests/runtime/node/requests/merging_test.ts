@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import type { CommandMerging } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { CommandMerging } from "../../../../effects/machine/state_machine.ts";
 import type { ProposeError } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import type { CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";

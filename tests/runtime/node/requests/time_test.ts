@@ -1,7 +1,7 @@
 /** Log time is the same on every replica. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
-import type { Batch } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { Batch } from "../../../../effects/machine/state_machine.ts";
 import { left, right } from "../../../support/either.ts";
 import { Cluster, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";

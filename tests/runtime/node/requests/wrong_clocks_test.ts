@@ -1,7 +1,7 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { majorityDate } from "../../../../effects/runtime/node/requests/time.ts";
-import type { Batch } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { Batch } from "../../../../effects/machine/state_machine.ts";
 import { LogTime } from "../../../../effects/runtime/session/log_time.ts";
 import { right } from "../../../support/either.ts";
 import type { Cluster, Wishes } from "../cluster.ts";

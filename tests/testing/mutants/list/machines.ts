@@ -11,7 +11,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-shares-replies",
     description: "A reply shows the effects of later commands.",
-    file: "effects/host/adapter/state_machine_of.ts",
+    file: "effects/machine/adapter/state_machine_of.ts",
     find: "[copyData(replica.applyDecoded(",
     replace: "[(replica.applyDecoded(",
     ...caughtBy("later commands change no reply", "adapter/state_machine_of_test.ts"),
@@ -19,7 +19,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-serves-two-starts",
     description: "A state machine that is started again applies its commands twice.",
-    file: "effects/host/adapter/state_machine_of.ts",
+    file: "effects/machine/adapter/state_machine_of.ts",
     find: "applied = index;",
     replace: "",
     ...caughtBy("a second start on one result", "adapter/state_machine_of_test.ts"),
@@ -76,7 +76,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "check-machine-stops-at-the-next-snapshot",
     description: "A late effect of a field that a recorded snapshot lacks is missed.",
-    file: "effects/host/machine/recorded.ts",
+    file: "effects/machine/check/recorded.ts",
     find: "i % stride === 0",
     replace: "false",
     ...caughtBy("a hidden new field fails", "machine/releases_landing_test.ts"),
@@ -84,7 +84,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "check-machine-ignores-changed-replies",
     description: "A release that changes only a reply passes.",
-    file: "effects/host/machine/releases.ts",
+    file: "effects/machine/check/releases.ts",
     find: "if (difference !== null) mismatch =",
     replace: "if (false) mismatch =",
     ...caughtBy("checkMachine gives the right verdict on a history with a changed reply", "machine/history_test.ts"),

@@ -13,7 +13,7 @@ import type {
   RequestOptions,
   Session,
 } from "../../../../effects/runtime/node/contract/raft_node.ts";
-import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../../effects/machine/state_machine.ts";
 import type { Random } from "../../../../effects/base/random/random.ts";
 import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";

@@ -1,6 +1,6 @@
 // Counters with typical replication bugs: each is correct on one node and wrong in a cluster.
 import type { App, MachineContext } from "../../../../effects/testing/sim/app.ts";
-import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../../effects/machine/state_machine.ts";
 import { counter } from "../../../examples/counter.ts";
 
 export type Counter = StateMachine<number, number, null, number>;

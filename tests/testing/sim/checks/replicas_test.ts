@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
 import { Replicas } from "../../../../effects/testing/sim/checks/replicas.ts";
-import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../../effects/machine/state_machine.ts";
 import { left, right } from "../../../support/either.ts";
 import { counter } from "../../../examples/counter.ts";
 

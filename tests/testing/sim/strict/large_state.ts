@@ -1,7 +1,7 @@
 // Gives a durable state machine a state that takes over half of a volume, so that no snapshot fits beside it.
 import type { Bytes } from "../../../../core/entry.ts";
 import { DISCARD_STATE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
-import type { StateMachine } from "../../../../effects/runtime/node/contract/state_machine.ts";
+import type { StateMachine } from "../../../../effects/machine/state_machine.ts";
 import type { AppHost } from "../../../../effects/testing/sim/simulated_host/host.ts";
 import { VOLUME_BYTES } from "../../../../effects/testing/sim/simulated_host/inspect.ts";
 

@@ -4,7 +4,7 @@
 import { assertEquals } from "@std/assert";
 import { isDeepStrictEqual } from "node:util";
 import * as raft from "../../../../../effects/mod.ts";
-import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/runtime/node/contract/adapter_hooks.ts";
+import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/machine/adapter_hooks.ts";
 import { right } from "../../../../support/either.ts";
 import { type Machine, type Options, PERIOD_MS, Service } from "./service.ts";
 

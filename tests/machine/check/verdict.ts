@@ -1,5 +1,5 @@
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
-import { captureWarnings } from "../sole_host.ts";
+import { captureWarnings } from "../../host/sole_host.ts";
 
 /** "passes", or "warns: " or "fails: " and the text, in one line. */
 export function verdictOf<State, Command>(...args: Parameters<typeof checkMachine<State, Command, unknown>>): string {

@@ -1,7 +1,7 @@
 // The user's state machine, as the log sees it. Every method throws if the machine or one of its codecs fails.
 import type * as E from "fp-ts/lib/Either.js";
-import { type Bytes, type Entry, NO_BYTES } from "../../../core/entry.ts";
-import type { HostMachine } from "./api.ts";
+import { type Bytes, type Entry, NO_BYTES } from "../../core/entry.ts";
+import type { HostMachine } from "./machine_types.ts";
 import { asEither, logCodec, notBytes } from "./machine_codecs.ts";
 import { decodeUnconverted, needsNoDataTest, willSnapshotsFail } from "./untyped_codecs.ts";
 

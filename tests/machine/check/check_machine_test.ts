@@ -3,7 +3,7 @@ import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThro
 import type { HostMachine } from "../../../effects/host/mod.ts";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { captureWarnings } from "../sole_host.ts";
+import { captureWarnings } from "../../host/sole_host.ts";
 import {
   type Command,
   commandsOf,

@@ -4,7 +4,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { Buffer } from "node:buffer";
 import type { HostMachine } from "../../../effects/host/mod.ts";
-import type { Codec } from "../../../effects/runtime/node/contract/state_machine.ts";
+import type { Codec } from "../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 
 export interface Command {

@@ -2,7 +2,7 @@
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { listInWords } from "../../base/words.ts";
-import { InvalidResult } from "../shell/replica.ts";
+import { InvalidResult } from "../replica.ts";
 import { capture, NULL_PROTOTYPE } from "./capture.ts";
 import { callerOf, changeByCodec, changeOfCodecs, decodedAt, preparedAt } from "./commands.ts";
 import type { Given } from "./copy.ts";

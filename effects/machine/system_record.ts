@@ -1,5 +1,5 @@
 // The unit in which the runtime stores its own replicated state.
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes } from "../../core/entry.ts";
 
 /** A piece of the runtime's replicated state, such as a session or the member list. */
 export interface SystemRecord {

@@ -1,8 +1,8 @@
 // The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Bytes } from "../../../../core/entry.ts";
-import { Problem, recognizeAcrossCopies } from "../../../base/problem.ts";
-import type { SystemRecord } from "../../session/system_record.ts";
+import type { Bytes } from "../../core/entry.ts";
+import { Problem, recognizeAcrossCopies } from "../base/problem.ts";
+import type { SystemRecord } from "./system_record.ts";
 
 export type { SystemRecord };
 

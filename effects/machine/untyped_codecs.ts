@@ -1,11 +1,11 @@
 // Keeps programs of 0.12.0 working whose codec violates its type. That release accepted any result of `encode`, such as
 // an array of numbers, text or nothing. These functions guess what such a codec means, wherever no data can be lost.
 // A codec that returns a `Uint8Array` needs none of the guesses, so add no more of them.
-import { equalBytes } from "../../../core/bytes.ts";
-import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { E } from "../../../core/fp_ts.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import { isInstance } from "../../base/realm.ts";
+import { equalBytes } from "../../core/bytes.ts";
+import { type Bytes, NO_BYTES } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
+import type { Codec } from "./state_machine.ts";
+import { isInstance } from "../base/realm.ts";
 import { findNonJson } from "./plain_json.ts";
 
 /**

@@ -1,13 +1,13 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
-import { ADAPTER_HOOKS, type AdapterHooks } from "../../runtime/node/contract/adapter_hooks.ts";
-import { MachineMisuse } from "../../runtime/node/contract/machine_misuse.ts";
-import type { Codec, StateMachine } from "../../runtime/node/contract/state_machine.ts";
+import { ADAPTER_HOOKS, type AdapterHooks } from "../adapter_hooks.ts";
+import { MachineMisuse } from "../machine_misuse.ts";
+import type { Codec, StateMachine } from "../state_machine.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
-import type { HostMachine } from "../shell/api.ts";
-import { logCodec } from "../shell/machine_codecs.ts";
-import { InvalidResult, orThrow, replicaOf } from "../shell/replica.ts";
+import type { HostMachine } from "../machine_types.ts";
+import { logCodec } from "../machine_codecs.ts";
+import { InvalidResult, orThrow, replicaOf } from "../replica.ts";
 import { definedOptions, refuse } from "../validate.ts";
 import { copyData } from "./copy_data.ts";
 import { hashState } from "./state_hash.ts";

@@ -6,8 +6,8 @@ import { run as runCommand } from "../../cli/replay/command_line.ts";
 import { saved } from "../../replay/message_log/recorded_runs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { HostCluster, TEXT_MACHINE, type TextOptions } from "../host_cluster.ts";
-import { captureWarnings } from "../sole_host.ts";
+import { HostCluster, TEXT_MACHINE, type TextOptions } from "../../host/host_cluster.ts";
+import { captureWarnings } from "../../host/sole_host.ts";
 import { jsonOf } from "./machines.ts";
 
 type Machine = HostMachine<string, string, number>;

@@ -1,7 +1,7 @@
 // Decodes single commands of a history again, to tell the faults of a `commandCodec` or of `withTime` from those of `apply`.
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "../../../core/fp_ts.ts";
-import { logCodec } from "../shell/machine_codecs.ts";
+import { logCodec } from "../machine_codecs.ts";
 import { capture } from "./capture.ts";
 import type { Given } from "./copy.ts";
 import { type Difference, findDifference } from "./difference.ts";

@@ -1,8 +1,22 @@
-// The types with which `withTime` adds a field that `apply` requires and `propose` does not. `stateMachineOf` and
-// `checkMachine` share them. Overloads of `stateMachineOf` would need none of them, but would lose their types in
-// `pipe(machine, stateMachineOf)`.
-import type { Codec } from "../runtime/node/contract/state_machine.ts";
-import type { HostMachine } from "./shell/api.ts";
+// `HostMachine`, and the types with which `withTime` adds a field that `apply` requires and `propose` does not.
+// `stateMachineOf` and `checkMachine` share them. Overloads of `stateMachineOf` would need none of them, but would lose
+// their types in `pipe(machine, stateMachineOf)`.
+import type { Codec } from "./state_machine.ts";
+
+/** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
+export interface HostMachine<State, Command, Reply> {
+  /** The state before the first command. Each host works on a copy. */
+  readonly initial: State;
+  /**
+   * Returns the next state and the reply. It must be synchronous and deterministic, and may update `state` in place. If
+   * it throws, every host stops at this entry, so report an invalid command in the reply.
+   */
+  readonly apply: (state: State, command: Command, index: number) => readonly [state: State, reply: Reply];
+  /** Converts commands for the log. Default: JSON, which refuses values such as a `Date` or `NaN`. */
+  readonly commandCodec?: Codec<Command>;
+  /** Converts the state for snapshots. Default: JSON, which refuses values such as a `Map`. */
+  readonly stateCodec?: Codec<State>;
+}
 
 /**
  * A `HostMachine` whose `apply` takes a `Command`, and whose `commandCodec` returns a `Decoded`. These may differ only if

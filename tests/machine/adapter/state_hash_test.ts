@@ -1,5 +1,5 @@
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
-import { hashState } from "../../../effects/host/adapter/state_hash.ts";
+import { hashState } from "../../../effects/machine/adapter/state_hash.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";

@@ -1,8 +1,8 @@
 // Converts a machine's commands and state to bytes and back. The log keeps those bytes for good, so it takes nothing from
 // a user's codec that is not bytes, and shares no memory with one.
-import { NO_BYTES } from "../../../core/entry.ts";
-import { E } from "../../../core/fp_ts.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
+import { NO_BYTES } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
+import type { Codec } from "./state_machine.ts";
 import { kindOf, plainJson } from "./plain_json.ts";
 import { toBytes } from "./untyped_codecs.ts";
 

@@ -3,7 +3,7 @@ import { assertEquals, assertLess, assertMatch, assertThrows } from "@std/assert
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import { type NodeHistory, stateMachineOf } from "../../../mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { captureWarnings } from "../sole_host.ts";
+import { captureWarnings } from "../../host/sole_host.ts";
 import { type Command, commandsOf, inPlace, jsonOf, type Machine, storing } from "./machines.ts";
 // The compiler checks that file together with this one.
 import type {} from "./signatures.ts";

@@ -8,7 +8,7 @@ import { connect } from "../../../effects/runtime/client/mod.ts";
 import * as raft from "../../../mod.ts";
 import { stateMachineOf } from "../../../mod.ts";
 import { left, right } from "../../support/either.ts";
-import { jsonOf } from "../machine/machines.ts";
+import { jsonOf } from "../check/machines.ts";
 
 const LIST: HostMachine<number[], number, number[]> = { initial: [], apply: (list, n) => (list.push(n), [list, list]) };
 

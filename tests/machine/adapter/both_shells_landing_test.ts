@@ -9,8 +9,8 @@ import { simulate } from "../../../effects/testing/sim/simulate.ts";
 import { type Random, stateMachineOf } from "../../../mod.ts";
 import { saveServiceGuide } from "../../examples/service_guide.ts";
 import { times } from "../../support/times.ts";
-import { commandsOf, inPlace, jsonOf, type Machine, storing } from "../machine/machines.ts";
-import { codeBlocksOf } from "../manual_programs.ts";
+import { commandsOf, inPlace, jsonOf, type Machine, storing } from "../check/machines.ts";
+import { codeBlocksOf } from "../../host/manual_programs.ts";
 import { IDS, inShell, SHELLS } from "./shells.ts";
 
 const MACHINES: readonly Machine[] = [

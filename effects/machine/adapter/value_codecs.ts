@@ -1,9 +1,9 @@
 // The codecs that a node needs for a machine's commands, replies, queries and answers. Snapshots store encoded replies.
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
-import type { Codec } from "../../runtime/node/contract/state_machine.ts";
-import { asEither, logCodec } from "../shell/machine_codecs.ts";
-import { plainJson } from "../shell/plain_json.ts";
+import type { Codec } from "../state_machine.ts";
+import { asEither, logCodec } from "../machine_codecs.ts";
+import { plainJson } from "../plain_json.ts";
 
 const ENCODER = new TextEncoder();
 

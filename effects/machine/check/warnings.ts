@@ -1,8 +1,8 @@
 // Finds what a passed check has left open. A correct machine can cause each of these warnings, so none is a fault.
 import { equalBytes } from "../../base/bytes.ts";
 import { listInWords } from "../../base/words.ts";
-import { logCodec } from "../shell/machine_codecs.ts";
-import { orThrow } from "../shell/replica.ts";
+import { logCodec } from "../machine_codecs.ts";
+import { orThrow } from "../replica.ts";
 import { capture } from "./capture.ts";
 import { Copy, isComparedAsJson, type Subject } from "./copy.ts";
 import { RELEASE_ADVICE } from "./describe_fault.ts";
