@@ -23,6 +23,7 @@ import { type ClosedSegment, createLog, type CurrentSegment, Segments } from "./
 import { isStateOutdated } from "./outdated_state.ts";
 import { finishRebuild, loadFormerLog, rebuildFolder } from "./rebuild_folder.ts";
 import { finishSetAside, resumeSetAside } from "./set_aside.ts";
+import { withCurrentNames } from "./snapshots/former_names.ts";
 import {
   completeName,
   isStraySnapshot,
@@ -113,7 +114,7 @@ async function openOrRebuild(
   if (E.isRight(rebuilt)) return await openLocked(folder, settings, unlock, [`${message} ${rebuilt.right}`])();
   const changes = settings.repair.isStateLost ? "No file of the log was changed." : "No file was changed.";
   // A restored node may delete its snapshot while it loads it.
-  const advice = settings.repair.applied === 0 && opened.left.path.endsWith(".snap") && !hasSnapshots(folder)
+  const advice = settings.repair.applied === 0 && opened.left.path.endsWith(".snapshot") && !hasSnapshots(folder)
     ? " If this node was stopped during its first start after a restore, restore the backup again into an empty directory."
     : "";
   return E.left({
@@ -162,8 +163,9 @@ function openExisting(
     TE.fromEither(loadSnapshots(folder, log, state.position.covered)),
     TE.tapEither(() => checkReturnedState(folder, settings, recovered)),
     TE.tap((snapshots) => () => verifyStartingState(folder, settings, log, snapshots)),
-    TE.flatMap((snapshots) => async () => {
+    TE.flatMap((loaded) => async () => {
       const former = loadFormerLog(folder, state);
+      const snapshots = { ...loaded, complete: withCurrentNames(folder, loaded.complete) };
       const file = await repairFolder(folder, recovered, snapshots.obsolete);
       const current = { ...recovered.current, file };
       const notices = [...opening.corruption, ...recovered.notices, ...snapshots.notices];
@@ -426,7 +428,7 @@ function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<Stora
   }
   for (const [name, what] of names) {
     if (what.type === "Incoming") continue;
-    if (what.type === "Received" && names.some(([name]) => name === completeName("Made", what.at))) {
+    if (what.type === "Received" && names.some(([, other]) => isMadeAt(other, what.at))) {
       obsolete.push(name);
       continue;
     }
@@ -447,6 +449,10 @@ function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<Stora
   const index = O.isSome(newest) ? newest.value.index : 0;
   if (index < covered.index) return E.left(missing(folder, covered));
   return E.right({ complete, newest, obsolete, notices });
+}
+
+function isMadeAt(name: SnapshotName, { index, term }: EntryId): boolean {
+  return name.type === "Made" && name.at.index === index && name.at.term === term;
 }
 
 /** Whether there is a complete snapshot. */

@@ -44,7 +44,7 @@ const PROGRAM = `
     Deno.chdir(root + (isLinked ? "/shared" : name.endsWith("renamed") ? "/old/data" : "/app/data"));
     const reopened = await openFileStorage("host.jsonl", { isNew: false });
     const restarted = await replicate({ ...options, dataDir: "store" }, (sum, by) => sum + by, 0);
-    const snapshots = [...Deno.readDirSync("store")].filter(({ name }) => name.endsWith(".snap"));
+    const snapshots = [...Deno.readDirSync("store")].filter(({ name }) => name.endsWith(".snapshot"));
     console.log(name, (await reopened.read()).length, snapshots.length, await restarted.read(), isLost);
     await Promise.all([reopened.close(), restarted.close()]);
   }`;

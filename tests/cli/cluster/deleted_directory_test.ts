@@ -19,7 +19,7 @@ async function run(...args: string[]): Promise<{ readonly code: number; readonly
 /** A directory is deleted file by file, so its node may tick while the snapshot is gone and the log is not. */
 async function removeSnapshotsFirst(directory: string): Promise<void> {
   for (const { name } of Deno.readDirSync(directory)) {
-    if (name.endsWith(".snap")) Deno.removeSync(`${directory}/${name}`);
+    if (name.endsWith(".snapshot")) Deno.removeSync(`${directory}/${name}`);
   }
   await delay(4 * Number(CALM.heartbeatMs));
 }

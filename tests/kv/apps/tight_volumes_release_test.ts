@@ -181,7 +181,7 @@ class Scenario {
   async #start(id: number): Promise<void> {
     if (E.isRight(await this.#cluster.start(id))) return;
     await this.#cluster.kill(id);
-    assert(await this.#shell(id, "ls raft/*.snap") !== "", `${KEEPS_DATA}:\n${await this.#log(id)}`);
+    assert(await this.#shell(id, "ls raft/*.snapshot") !== "", `${KEEPS_DATA}:\n${await this.#log(id)}`);
     const isStarted = await this.#grantRequest(id) && E.isRight(await this.#cluster.start(id));
     assert(isStarted, `${CATCHES_UP}:\n${await this.#log(id)}`);
   }

@@ -10,7 +10,7 @@ const SUFFIXES = [".bak", ".20270101", "-20270101", "~", ".old", ".1", ".part", 
 const OTHER_NAMES = ["backup.snap", "notes.seg", "backup.snap.removed-1", "pairs.db", "old.recording"];
 
 /** The files whose numbers the product cannot choose freely. */
-const NUMBERED = /^(log-\d+\.seg|snapshot-\d+-\d+\.snap|\d+\.recording)$|\.removed-\d$/;
+const NUMBERED = /^(log-\d+\.seg|snapshot-\d+-\d+\.snapshot|\d+\.recording)$|\.removed-\d$/;
 
 export class StrayFiles {
   /** How often each kind of file was left, and how many had to give up their names. */

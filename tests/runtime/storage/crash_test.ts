@@ -31,7 +31,7 @@ releaseTest("synced data survives a crash at any point", async () => {
       "Removed data/N/log-N.seg: the segment was never synced.",
 
       "Removed the snapshot data/N/making-N.part: it was not finished.",
-      "Removed the snapshot data/N/received-N-N.snap: it was received, but never installed.",
+      "Removed the snapshot data/N/received-N-N.snapshot: it was received, but never installed.",
       "crash",
       "crash after a crash",
     ].sort(),

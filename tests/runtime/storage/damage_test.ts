@@ -80,7 +80,7 @@ for (const closed of [true, false]) {
 
 Deno.test("a flipped bit in a snapshot is found when the storage is opened, or when the chunk is read", async () => {
   const { disk } = await populated({ closed: true });
-  const name = "snapshot-6-5.snap";
+  const name = "snapshot-6-5.snapshot";
   const { length } = contentOf(disk, name);
   let late = 0;
   for (let at = 0; at < length; at++) {

@@ -163,7 +163,7 @@ Deno.test("dropping the latest snapshot frees its space, and a crash meanwhile l
   await storage.sync();
   crashes.length = 0;
   await storage.dropSnapshots!(2);
-  assertEquals(disk.list("data").filter((name) => name.endsWith(".snap")), []);
+  assertEquals(disk.list("data").filter((name) => name.endsWith(".snapshot")), []);
   for (const crashed of [...crashes]) assertEquals((await open(crashed, SMALL)).found.log.length, 1);
 });
 

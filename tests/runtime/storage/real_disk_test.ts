@@ -36,7 +36,7 @@ onDisk("a storage creates its directory and recovers its state from it", () =>
     assertEquals(snapshot, O.some(snapshotOf(400, 1, 1)));
     assertEquals(await chunksOf(again, { index: 400, term: 1 }), ["a", "b"]);
     assertEquals(notices.length, 1);
-    assertStringIncludes(notices[0], `${folder}/received-600-2.snap`);
+    assertStringIncludes(notices[0], `${folder}/received-600-2.snapshot`);
     await again.close();
   }));
 

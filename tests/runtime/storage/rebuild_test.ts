@@ -179,7 +179,7 @@ describe("rebuilding a corrupt data directory", () => {
     flip(disk, "state");
     const { log, lost, snapshot } = right(await repair(disk));
     assertEquals([log.last.index, lost, snapshot], [0, LAST, O.none]);
-    assertGreater(contentOf(disk, "snapshot-8-4.snap.corrupt").length, 0);
+    assertGreater(contentOf(disk, "snapshot-8-4.snapshot.corrupt").length, 0);
   });
 
   it("rebuilds a lost state machine from the log, or from peers if the log is compacted", async () => {

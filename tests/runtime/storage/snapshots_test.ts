@@ -190,8 +190,8 @@ Deno.test("a snapshot that was received but never installed is removed at the ne
   const again = await open(disk);
   assertEquals(again.found.snapshot, O.none);
   assertEquals(again.found.notices, [
-    "Removed the snapshot data/received-15-1.snap: it was received, but never installed.",
-    "Removed the snapshot data/received-30-2.snap: it was received, but never installed.",
+    "Removed the snapshot data/received-15-1.snapshot: it was received, but never installed.",
+    "Removed the snapshot data/received-30-2.snapshot: it was received, but never installed.",
   ]);
   assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "synced"]);
   await again.close();
@@ -212,14 +212,14 @@ Deno.test("keepSnapshots() keeps the listed, the latest and the unfinished snaps
     "lock",
     "log-0000000001.seg",
     "making-4.part",
-    "snapshot-5-1.snap",
-    "snapshot-9-1.snap",
+    "snapshot-5-1.snapshot",
+    "snapshot-9-1.snapshot",
     "synced",
   ]);
   await writer.finish();
   receiver.pause();
   storage.keepSnapshots([]);
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-10-1.snap", "synced"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-10-1.snapshot", "synced"]);
   await storage.close();
 });
 
@@ -247,7 +247,7 @@ Deno.test("a local snapshot replaces a received one at the same index", async ()
   await make(storage, snapshotOf(30, 2, 1), "b");
   assertEquals(await chunksOf(storage, at(30, 2)), ["b"]);
   await storage.close();
-  assertEquals(disk.list(FOLDER).filter((name) => name.endsWith(".snap")), ["snapshot-30-2.snap"]);
+  assertEquals(disk.list(FOLDER).filter((name) => name.endsWith(".snapshot")), ["snapshot-30-2.snapshot"]);
   const again = await open(disk);
   assertEquals(await chunksOf(again, at(30, 2)), ["b"]);
   await again.close();
@@ -262,7 +262,7 @@ Deno.test("a received snapshot does not replace a local one at the same index", 
   receiver.write(file);
   assertEquals(await receiver.finish(), E.right(snapshotOf(12, 1, 1)));
   await storage.close();
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-12-1.snap", "synced"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-12-1.snapshot", "synced"]);
   const again = await open(disk);
   assertEquals(again.found.snapshot, O.some(snapshotOf(12, 1, 1)));
   assertEquals(await chunksOf(again, at(12)), ["a"]);
@@ -292,11 +292,11 @@ Deno.test("a missing snapshot that covers compacted entries is corruption", asyn
     else storage.compact(at(12));
     await storage.sync();
     await storage.close();
-    const bytes = contentOf(disk, "snapshot-12-1.snap");
-    disk.remove(`${FOLDER}/snapshot-12-1.snap`);
+    const bytes = contentOf(disk, "snapshot-12-1.snapshot");
+    disk.remove(`${FOLDER}/snapshot-12-1.snapshot`);
     const error = await refusal(disk);
-    assertEquals([error.type, error.path], ["Damaged", "data/snapshot-12-1.snap"]);
-    put(disk, "snapshot-12-1.snap", bytes);
+    assertEquals([error.type, error.path], ["Damaged", "data/snapshot-12-1.snapshot"]);
+    put(disk, "snapshot-12-1.snapshot", bytes);
     await (await open(disk)).close();
   }
 });
@@ -308,7 +308,7 @@ Deno.test("a log compacted without a snapshot, as for a durable state machine, r
   storage.compact(at(12));
   await storage.sync();
   await storage.close();
-  disk.remove(`${FOLDER}/snapshot-5-1.snap`);
+  disk.remove(`${FOLDER}/snapshot-5-1.snapshot`);
   const again = await open(disk);
   assertEquals([again.found.snapshot, again.found.log.snapshot], [O.none, at(12)]);
   await again.close();
@@ -321,7 +321,7 @@ Deno.test("a snapshot beyond the end of the log reveals lost entries", async () 
     await make(storage, snapshotOf(id.index, id.term, 1), "x");
     await storage.close();
     const error = await refusal(disk);
-    assertEquals([error.type, error.path], ["Damaged", `data/snapshot-${id.index}-${id.term}.snap`]);
+    assertEquals([error.type, error.path], ["Damaged", `data/snapshot-${id.index}-${id.term}.snapshot`]);
     assertStringIncludes(error.message, "has lost its entries after index 20, term 1");
   }
 });
@@ -333,14 +333,14 @@ Deno.test("a snapshot whose file name has the wrong index is ignored, and is mis
     await make(storage, snapshotOf(12, 1, 1), "x");
     if (isNeeded) storage.compact(at(12));
     await storage.close();
-    disk.rename(`${FOLDER}/snapshot-12-1.snap`, `${FOLDER}/snapshot-13-1.snap`);
+    disk.rename(`${FOLDER}/snapshot-12-1.snapshot`, `${FOLDER}/snapshot-13-1.snapshot`);
     if (isNeeded) {
       const error = await refusal(disk);
-      assertEquals([error.type, error.path], ["Damaged", "data/snapshot-12-1.snap"]);
+      assertEquals([error.type, error.path], ["Damaged", "data/snapshot-12-1.snapshot"]);
     } else {
       const again = await open(disk);
       assertEquals(again.found.snapshot, O.none);
-      assertStringIncludes(again.found.notices.join(), "Ignored data/snapshot-13-1.snap");
+      assertStringIncludes(again.found.notices.join(), "Ignored data/snapshot-13-1.snapshot");
       await again.close();
     }
   }
@@ -354,16 +354,16 @@ Deno.test("a directory with snapshots but no log is not treated as new", async (
   disk.remove(`${FOLDER}/log-0000000001.seg`);
   const error = await refusal(disk);
   assertEquals([error.type, error.path], ["Damaged", "data/log-0000000001.seg"]);
-  assertEquals(disk.list(FOLDER), ["lock", "snapshot-12-1.snap", "synced"]);
+  assertEquals(disk.list(FOLDER), ["lock", "snapshot-12-1.snapshot", "synced"]);
 });
 
 Deno.test("a corrupt chunk fails the read but not the storage", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "x".repeat(100), "y".repeat(100));
-  disk.flip(`${FOLDER}/snapshot-12-1.snap`, 200);
+  disk.flip(`${FOLDER}/snapshot-12-1.snapshot`, 200);
   const error = await assertRejects(() => chunksOf(storage, at(12)), StorageFailure);
-  assertEquals([error.reason.type, error.reason.path], ["Damaged", "data/snapshot-12-1.snap"]);
+  assertEquals([error.reason.type, error.reason.path], ["Damaged", "data/snapshot-12-1.snapshot"]);
   await storage.sync();
   await storage.close();
 });

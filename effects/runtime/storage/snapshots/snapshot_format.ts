@@ -140,9 +140,10 @@ export type SnapshotName =
   /** A peer's snapshot that is still being received. */
   | { readonly type: "Incoming" };
 
+/** The extension must not be `.snap`, because `jest -u` deletes such files. Releases up to 0.15.0 used it. */
 export function completeName(type: "Made" | "Received" | "Replaced", { index, term }: EntryId): string {
   if (type === "Replaced") return `replaced-${index}-${term}.backup`;
-  return `${type === "Made" ? "snapshot" : "received"}-${index}-${term}.snap`;
+  return `${type === "Made" ? "snapshot" : "received"}-${index}-${term}.snapshot`;
 }
 
 /** The temporary name of a local snapshot. `count` keeps concurrent ones apart. */
@@ -155,9 +156,9 @@ export function incomingName(from: NodeId, { index, term }: EntryId, size: numbe
   return `incoming-${from}-${index}-${term}-${size}.part`;
 }
 
-/** Parses a file name. Returns null if the file is not a snapshot. */
+/** Parses a file name, with either extension. Returns null if the file is not a snapshot. */
 export function snapshotName(name: string): SnapshotName | null {
-  const complete = /^(snapshot|received)-(0|[1-9]\d*)-(0|[1-9]\d*)\.snap$/.exec(name);
+  const complete = /^(snapshot|received)-(0|[1-9]\d*)-(0|[1-9]\d*)\.snap(?:shot)?$/.exec(name);
   if (complete !== null) {
     const at = { index: Number(complete[2]), term: Number(complete[3]) };
     return { type: complete[1] === "snapshot" ? "Made" : "Received", at };

@@ -34,7 +34,7 @@ export function pickByte(disk: MemoryDisk, where: number, pattern = /./): ByteLo
 }
 
 export function pickSnapshotByte(disk: MemoryDisk, where: number): ByteLocation | null {
-  return pickByte(disk, where, /\.snap$/);
+  return pickByte(disk, where, /\.snapshot$/);
 }
 
 /** A byte near the end of the log, where corruption most resembles a torn write. */

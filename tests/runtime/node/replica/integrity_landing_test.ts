@@ -294,11 +294,11 @@ describe("integrity of a running cluster", () => {
     assertEquals(await read(2), E.right(MARKER + 1));
   });
 
-  for (const extension of [".seg", ".snap"]) {
+  for (const extension of [".seg", ".snapshot"]) {
     it(`a follower with a corrupt ${extension} file recovers while its leader keeps running`, async () => {
       await setUp();
       await add(MARKER, 3);
-      if (extension === ".snap") await cluster.waitFor(cluster.node(3).compact());
+      if (extension === ".snapshot") await cluster.waitFor(cluster.node(3).compact());
       await add(1, 3);
       await kill(3);
       flipMarker(3, extension);
@@ -330,11 +330,11 @@ describe("integrity of a running cluster", () => {
     await kill(3);
     await add(MARKER);
     await cluster.waitFor(cluster.node(1).compact());
-    flipMarker(1, ".snap");
+    flipMarker(1, ".snapshot");
     const backup = right(await cluster.waitFor(cluster.node(1).backup()));
     await Array.fromAsync(backup.chunks());
     backup.close();
-    flipMarker(1, ".snap");
+    flipMarker(1, ".snapshot");
     await start(3);
     assertEquals(await read(3), E.right(MARKER + 1));
   });

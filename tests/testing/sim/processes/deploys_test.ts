@@ -214,7 +214,7 @@ releaseTest("members, known peers and snapshots do not grow with the number of r
     await fleet.settle();
     const [{ machine: { disk }, node }] = fleet.pods;
     const metadata = loadMetadata(orThrow(await inspectDisk(disk, fleet.world.clock)));
-    const snapshot = disk.list(DATA_DIR).findLast((name) => name.endsWith(".snap"));
+    const snapshot = disk.list(DATA_DIR).findLast((name) => name.endsWith(".snapshot"));
     const { members, removed = [] } = node!.status();
     assertEquals([members.length, removed], [3, []]);
     assertLessOrEqual(metadata.peers.size, 5);

@@ -208,7 +208,7 @@ export class Member {
       ...disk,
       open: (path, options) => {
         const file = disk.open(path, options);
-        if (!path.endsWith(".snap")) return file;
+        if (!path.endsWith(".snapshot")) return file;
         const read = file.read.bind(file);
         return Object.assign(file, {
           read: (into: Uint8Array, at: number): number => {
