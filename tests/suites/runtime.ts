@@ -124,6 +124,7 @@ import "../runtime/storage/crash_test.ts";
 import "../runtime/storage/damage_test.ts";
 import "../runtime/storage/failing_test.ts";
 import "../runtime/storage/file_storage_test.ts";
+import "../runtime/storage/former_names_test.ts";
 import "../runtime/storage/full_disk_test.ts";
 import "../runtime/storage/golden_test.ts";
 import "../runtime/storage/real_disk_test.ts";
