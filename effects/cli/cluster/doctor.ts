@@ -266,7 +266,7 @@ const NO_CLUSTER: ClusterStatus = {
 const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
   401: `missing or wrong token; use --token-file or ${TOKEN_VARIABLE}`,
   403: "this host name is not allowed; see serve --allow-host",
-  404: "no /cluster route; for an older release, use doctor",
+  404: "no /cluster route; use the port of --http or --monitor",
 };
 
 export function status(

@@ -18,23 +18,23 @@ import { whyNoVote, type WhyRefused } from "../../../core/vote.ts";
 import { listInWords } from "../../base/words.ts";
 import { quoteReason } from "../../runtime/findings/move_reasons.ts";
 
-/** @ignore A position as index and term: `5/2`. */
+/** A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {
   return `${index}/${term}`;
 }
 
-/** @ignore Formats consecutive log positions, abbreviating more than three to the first and last. */
+/** Formats consecutive log positions, abbreviating more than three to the first and last. */
 export function positions(entries: readonly EntryId[]): string {
   if (entries.length <= 3) return entries.map(position).join(" ");
   return `${position(entries[0])} … ${position(entries[entries.length - 1])}`;
 }
 
-/** @ignore The display name of a role: `pre-candidate`. */
+/** The display name of a role: `pre-candidate`. */
 export function roleInWords(role: RoleName): string {
   return role === "preCandidate" ? "pre-candidate" : role;
 }
 
-/** @ignore Formats a count with its noun: `1 step`, `1,000 steps`. */
+/** Formats a count with its noun: `1 step`, `1,000 steps`. */
 export function many(count: number, one: string, more: string = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : more}`;
 }
@@ -56,7 +56,7 @@ export function describeMessage(message: Message): string {
   return "from" in message ? `${what}, ${details}` : `${what} ${details}`;
 }
 
-/** @ignore Describes a message's fields other than type, sender and term. Empty if it has none. */
+/** Describes a message's fields other than type, sender and term. Empty if it has none. */
 export function detailsOf(message: Message): string {
   switch (message.type) {
     case "Append":
@@ -222,7 +222,7 @@ export function describeEffect(effect: Effect): string {
   }
 }
 
-/** @ignore Describes an outgoing message: `Heartbeat to 2, term 3, commit 5`. */
+/** Describes an outgoing message: `Heartbeat to 2, term 3, commit 5`. */
 export function addressed(message: Extract<Message, { readonly to: NodeId }>): string {
   const details = detailsOf(message);
   return `${message.type} to ${message.to}, term ${message.term}${details === "" ? "" : `, ${details}`}`;
@@ -328,12 +328,12 @@ export function describeObjection(reason: { readonly type: string }): string {
   return members.length === 0 ? inWords(reason.type) : `${inWords(reason.type)} (${members.join(", ")})`;
 }
 
-/** @ignore Converts a type name to words: "ElectionTimeout" becomes "election timeout". */
+/** Converts a type name to words: "ElectionTimeout" becomes "election timeout". */
 export function inWords(name: string): string {
   return name.replace(/(?!^)([A-Z])/g, " $1").toLowerCase();
 }
 
-/** @ignore Returns `leader 2` or `no leader known`. */
+/** Returns `leader 2` or `no leader known`. */
 export function leaderInWords(lead: Option<NodeId>): string {
   return O.isSome(lead) ? `leader ${lead.value}` : "no leader known";
 }

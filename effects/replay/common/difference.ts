@@ -9,7 +9,7 @@ import type { Step } from "../../../core/step.ts";
 import { toBase64 } from "../../base/bytes.ts";
 import { isInstance } from "../../base/realm.ts";
 
-/** @ignore Marks a field that exists on only one side. */
+/** Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");
 
 /** One field that differs. */
@@ -77,7 +77,7 @@ export function differenceToJson(difference: Difference | StepDifference): unkno
   return json;
 }
 
-/** @ignore Converts a value to plain JSON data, unwrapping options and expanding logs. */
+/** Converts a value to plain JSON data, unwrapping options and expanding logs. */
 export function plain(value: unknown): unknown {
   const open = unwrapOuter(value);
   if (typeof open !== "object" || open === null) {
@@ -169,7 +169,7 @@ function plainOrMissing(value: unknown): unknown {
   return value === MISSING ? MISSING : plain(value);
 }
 
-/** @ignore Formats a value on one line, truncated to 160 characters. */
+/** Formats a value on one line, truncated to 160 characters. */
 export function show(value: unknown): string {
   if (value === MISSING) return "nothing";
   if (value === null) return "none";

@@ -42,7 +42,7 @@ export class ForkSimulation {
   constructor(
     timeline: Timeline,
     at: number,
-    { most, maxSteps = most ?? DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions,
+    { maxSteps = DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions,
   ) {
     this.#timeline = timeline;
     this.#at = at;

@@ -61,6 +61,4 @@ export interface ForkTimelineOptions {
   readonly step?: Reducer;
   /** The maximum number of steps, since a cluster may never stop sending. Default: 100,000. */
   readonly maxSteps?: number;
-  /** @deprecated Use `maxSteps`. */
-  readonly most?: number;
 }

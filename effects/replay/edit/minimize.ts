@@ -40,14 +40,6 @@ export class Tries {
 /**
  * Returns a subsequence of `list` for which `holds` is true, and from which no single element can be removed (unless
  * the attempts run out). `holds` must be true for `list`.
- *
- * ```ts
- * import { assertEquals } from "@std/assert";
- * import { minimize } from "@raftfold/raftfold/debugger";
- *
- * const numbers = Array.from({ length: 100 }, (_, i) => i);
- * assertEquals(minimize(numbers, (some) => some.includes(17) && some.includes(71)), [17, 71]);
- * ```
  */
 export function minimize<A>(
   list: readonly A[],

@@ -42,8 +42,6 @@ export interface WrongStep {
   readonly guessed: boolean;
   /** The input for guessing the outcome; null if guessing is not possible. */
   readonly unknownOutcome: UnknownOutcome | null;
-  /** @deprecated Use {@linkcode WrongStep.unknownOutcome}. */
-  readonly riddle: UnknownOutcome | null;
   /** The differing fields, if the recorded outcome is known. */
   readonly differences: readonly (Difference | StepDifference)[];
 }
@@ -129,7 +127,6 @@ export class DetailedReplay {
       expected: null,
       guessed: false,
       unknownOutcome: null,
-      riddle: null,
       differences,
     };
   }
@@ -143,7 +140,6 @@ export class DetailedReplay {
       expected: null,
       guessed: false,
       unknownOutcome: null,
-      riddle: null,
       differences: [],
     };
     if (difference.what === "error" || last === null || last.number !== difference.step) {
@@ -152,7 +148,7 @@ export class DetailedReplay {
     const { before, message, after, outbox } = last;
     const actual: Step = [after, outbox];
     const unknownOutcome = this.#unknownOutcome(last, record);
-    return { ...unknown, before, message, actual, unknownOutcome, riddle: unknownOutcome };
+    return { ...unknown, before, message, actual, unknownOutcome };
   }
 
   #unknownOutcome({ after, message, number, outbox }: ReplayedStep, record: RecordingRecord): UnknownOutcome | null {

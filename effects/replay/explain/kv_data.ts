@@ -22,18 +22,6 @@ const OPCODE_LIMIT = 16;
 
 /**
  * Describes the RaftKV command in `data` and its session. Returns null if `data` is not a RaftKV entry.
- *
- * ```ts
- * import { assertEquals } from "@std/assert";
- * import { describeKvData } from "@raftfold/raftfold/debugger";
- * import { kvCommandCodec } from "@raftfold/raftfold/kv";
- *
- * const [key, value] = ["a", "1"].map((text) => new TextEncoder().encode(text));
- * const command = kvCommandCodec.encode({ type: "Set", cf: "default", key, value, condition: "always", returnOld: false });
- * const data = Uint8Array.of(0, ...command); // the first byte says that the command has no session
- * assertEquals(describeKvData(data), 'put "a" = "1"');
- * assertEquals(describeKvData(new TextEncoder().encode("hello")), null);
- * ```
  */
 export function describeKvData(data: Bytes): string | null {
   const stamped = isStamped(data) ? readStamp(data) : null;

@@ -46,11 +46,6 @@ export class Continuity {
     return this.#segment?.sequence ?? 0;
   }
 
-  /** @deprecated Use `continuesRun`. */
-  goesOn(segment: SegmentRecord): boolean {
-    return this.continuesRun(segment);
-  }
-
   /** Whether `segment` continues the current run. */
   continuesRun(segment: SegmentRecord): boolean {
     return this.#segment !== null && !this.#ended && this.#segment.run === segment.run;

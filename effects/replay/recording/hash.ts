@@ -27,19 +27,6 @@ const WIDE_NUMBER_TAG = 0x9e3779b9 | 0;
 
 /**
  * Hashes a sequence of values incrementally.
- *
- * ```ts
- * import { assertEquals, assertNotEquals } from "@std/assert";
- * import { Hasher, hexadecimal } from "@raftfold/raftfold/recording";
- *
- * const hasher = new Hasher();
- * hasher.number(7);
- * hasher.bytes(Uint8Array.of(1, 2, 3));
- * const before = hasher.hash();
- * assertEquals(hexadecimal(before).length, 16);
- * hasher.boolean(true);
- * assertNotEquals(hasher.hash(), before);
- * ```
  */
 export class Hasher {
   /** The upper lane, before the final mixing. */

@@ -22,15 +22,11 @@ export interface FileRecorderOptions {
   readonly segmentBytes?: number;
   /** The total size in bytes above which the oldest segments are deleted. Default: 1 GiB. */
   readonly maxBytes?: number;
-  /** @deprecated Use `maxBytes`. */
-  readonly mostBytes?: number;
   /**
    * Recording pauses while the Raft log is larger than this many bytes, because every segment starts with a copy of it.
    * A quarter of `maxBytes` keeps the files within that limit. Default: no limit.
    */
   readonly maxLogBytes?: number;
-  /** @deprecated Use `maxLogBytes`. */
-  readonly mostLogBytes?: number;
   /** The maximum number of steps between full hashes. Default: 256. */
   readonly hashEvery?: number;
   /** The number of steps between keyframes; large states get fewer. Default: 20,000. */
@@ -47,12 +43,12 @@ export interface FileRecorderOptions {
 
 /** The options with their defaults. */
 export type RecorderSettings =
-  & Required<Omit<FileRecorderOptions, "cluster" | "wall" | "mostBytes" | "mostLogBytes">>
+  & Required<Omit<FileRecorderOptions, "cluster" | "wall">>
   & FileRecorderOptions;
 
 /** Applies defaults. At least four segments fit into the size limit, so one can be deleted while another grows. */
 export function recorderSettings(options: FileRecorderOptions): RecorderSettings {
-  const { maxBytes = options.mostBytes ?? 1 << 30, segmentBytes = 1 << 26 } = options;
+  const { maxBytes = 1 << 30, segmentBytes = 1 << 26 } = options;
   return {
     folder: "",
     payloads: "full",
@@ -62,7 +58,7 @@ export function recorderSettings(options: FileRecorderOptions): RecorderSettings
     flushMs: 100,
     ...options,
     logger: decodeOrThrow({ ...options }, LOGGER_OPTION).logger ?? silentLogger,
-    maxLogBytes: options.maxLogBytes ?? options.mostLogBytes ?? Infinity,
+    maxLogBytes: options.maxLogBytes ?? Infinity,
     maxBytes,
     segmentBytes: Math.min(segmentBytes, Math.floor(maxBytes / 4)),
   };

@@ -6,7 +6,7 @@ import { NO_EFFECTS, type Outbox } from "../../../core/outbox.ts";
 import { type Step, step } from "../../../core/step.ts";
 import { sameHash } from "./hash.ts";
 import { Keyframe } from "./keyframe.ts";
-import type { CutRecord, Place, PlacedRecord, Records, SegmentRecord, StepsRecord } from "./record.ts";
+import type { CutRecord, Place, PlacedRecord, SegmentRecord, StepsRecord } from "./record.ts";
 import { stateHash } from "./state_hash.ts";
 import { StepChecks } from "./step_checks.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "./summary.ts";
@@ -232,14 +232,4 @@ const NO_CHECKSUM = -1;
 /** The startup outbox that applies the log up to index `applies`. */
 function startOutbox({ applied, log }: Node, applies: number): Outbox {
   return applies > applied ? [{ type: "Apply", entries: log.slice(applied + 1, applies) }] : NO_EFFECTS;
-}
-
-/** Replays all `records`. */
-export async function replayRecords(
-  records: Records,
-  options: ReplayOptions = {},
-): Promise<Replayer> {
-  const replayer = new Replayer(options);
-  for await (const some of records) for (const placed of some) replayer.take(placed);
-  return replayer;
 }

@@ -2,7 +2,7 @@
 import { Log } from "../../../core/log.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { LineWriter } from "./export_jsonl.ts";
-import type { KeyframeCause, PlacedRecord, RecordingRecord } from "./record.ts";
+import type { KeyframeCause, RecordingRecord } from "./record.ts";
 import { StepChecks } from "./step_checks.ts";
 import type { Reducer, Run } from "./run.ts";
 
@@ -27,15 +27,6 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
     yield* stepRecords(run, reducer);
     if (next?.segment.run !== segment.run) yield endRecord(run);
   }
-}
-
-/** Like {@linkcode recordsOf}, with positions in a file called `name`. */
-export function placedRecordsOf(
-  runs: readonly Run[],
-  name: string,
-  reducer: Reducer = coreStep,
-): readonly PlacedRecord[] {
-  return [...recordsOf(runs, reducer)].map((record, i) => ({ record, place: { file: name, at: i + 1, unit: "line" } }));
 }
 
 /** Returns a JSON Lines recording of `runs`, which must be consecutive runs of one node. */

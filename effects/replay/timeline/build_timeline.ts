@@ -19,9 +19,6 @@ import { orderByPlaces, orderSteps } from "./order.ts";
 import { mayOmitAppends } from "./superseded.ts";
 import { Track } from "./track.ts";
 import { assembleTimeline } from "./packed_timeline.ts";
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { translateRun } from "../etcd/translate.ts";
 
 /** The default number of steps between stored states of a node. */
 export const KEEP_EVERY = 256;
@@ -232,16 +229,4 @@ function withoutPayloads({ place, record }: PlacedRecord): PlacedRecord {
 
 function disagreementError({ details, node, place, run, step }: Difference): Disagreement {
   return new Disagreement(place, `run ${run} of node ${node}, step ${step}: ${details}`);
-}
-
-/** Builds a timeline from the lines of a conformance recording. `file` is used in error messages. */
-export function buildEtcdTimeline(
-  file: string,
-  lines: AsyncIterable<readonly string[]> | Iterable<readonly string[]>,
-  options: TimelineOptions = {},
-): Promise<Either<TimelineError, Timeline>> {
-  return pipe(
-    attempt(() => translateRun(file, lines, options)),
-    TE.flatMap(({ recordings }) => () => buildTimeline(recordings, options)),
-  )();
 }

@@ -1,7 +1,6 @@
 // One node's view of the cluster, as its report carries it.
 import * as t from "io-ts";
 import { JobStatusCodec } from "../node/contract/job_status.ts";
-import { supports } from "../node/state/cluster_record.ts";
 import { NumberOrNull, StringOrNull } from "./cluster_status.ts";
 
 const MemberView = t.intersection([
@@ -11,7 +10,6 @@ const MemberView = t.intersection([
     appendWaitMs: t.number,
     clockAheadMs: t.number,
     stalled: t.string,
-    version: t.number,
     appVersion: t.number,
     diskFreeBytes: t.number,
     tieBreaker: t.boolean,
@@ -20,7 +18,7 @@ const MemberView = t.intersection([
 
 const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes: t.number });
 
-/** The fields that the overview needs of a report's `status`. Older releases do not send it. */
+/** The fields that the overview needs of a report's `status`. */
 const NodeView = t.intersection([
   t.type({
     id: t.number,
@@ -51,8 +49,6 @@ export function memberIn({ members }: NodeView, id: number): MemberView | undefi
 
 export function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
   if (member === undefined) return false;
-  const { connected, id, lastContactMs = 0, version } = member;
-  // Followers of an older release send nothing to each other, so their silence means nothing.
-  const expectsContact = view.role === "leader" || id === view.lead || supports(version, "record");
-  return id === view.id || (connected && !(expectsContact && lastContactMs > maxSilenceMs));
+  const { connected, id, lastContactMs = 0 } = member;
+  return id === view.id || (connected && lastContactMs <= maxSilenceMs);
 }

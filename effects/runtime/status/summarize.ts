@@ -10,7 +10,6 @@ import { removedIn } from "../diagnosis/node_report.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import type { Finding } from "../findings/finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
-import { supports } from "../node/state/cluster_record.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { blockedVoters, type ClusterView, failureTolerance, isQuorumUp, whyUnavailable } from "./availability.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
@@ -77,10 +76,9 @@ type Common = Pick<ClusterStatus, "cluster" | "commit" | "observer" | "term" | "
 };
 
 function clusterOverview(facts: Facts, common: Common): ClusterStatus {
-  const { current, leader, members, observer } = facts;
+  const { leader, members, observer } = facts;
   const problems = PROBLEMS.flatMap((rule) => rule(facts));
-  // A leader of an older release knows nothing about jobs.
-  const job = observer.job ?? current.find(({ job, term }) => job !== undefined && term === observer.term)?.job;
+  const { job } = observer;
   const alarm = jobAlarm({ job, leader });
   return {
     ...common,
@@ -177,7 +175,7 @@ function overviewOf(
     role: part === "learner" ? "learner" : !isReachable ? "voter" : id === observer.lead ? "leader" : "follower",
     state: !isReachable ? "unreachable" : (own ?? member).stalled === undefined ? "up" : "stalled",
     address,
-    version: own?.release ?? (member.version && !supports(member.version, "record") ? "<0.2.0" : null),
+    version: own?.release ?? null,
     // Each difference is taken on one node, so that writes between the two reports do not count as lag. A new leader
     // has a match of 0 for members that have not answered it.
     lag: match

@@ -25,20 +25,18 @@
  * @module
  */
 export { allChecks } from "../../replay/checks/invariants/all_checks.ts";
-export { type Bounds, judgeStatus, queuesEnd } from "../../replay/checks/invariants/bounds.ts";
+export { type Bounds, queuesEnd } from "../../replay/checks/invariants/bounds.ts";
 export {
   type Check,
   type ClusterView,
   type HostView,
   type Recovered,
   type Stepped,
-  violated,
   Violation,
 } from "../../replay/checks/check.ts";
-export { type Commits, type Committed, CommittedEntries } from "../../replay/checks/invariants/committed.ts";
+export type { Commits, Committed, CommittedEntries } from "../../replay/checks/invariants/committed.ts";
 export { promisesAreKept } from "../../replay/checks/invariants/durable_promises.ts";
 export { electionSafety, oneVotePerTerm } from "../../replay/checks/invariants/elections.ts";
-export { describeEntry, isSameEntry, position } from "../../replay/checks/invariants/entries.ts";
 export {
   lostEntriesAreProtected,
   oneLeaseAtATime,
@@ -52,20 +50,10 @@ export {
   oneChangeAtATime,
 } from "../../replay/checks/invariants/leaders.ts";
 export { logMatching } from "../../replay/checks/invariants/log_matching.ts";
-export {
-  disputedTerm,
-  firstConflict,
-  firstMismatch,
-  firstMissing,
-  firstReplaced,
-  holds,
-  isAppendOnly,
-} from "../../replay/checks/invariants/logs.ts";
 export { commitsHaveMajorities, electionsHaveMajorities } from "../../replay/checks/invariants/majorities.ts";
 export {
   acknowledgementsAreVerified,
   everyRoleChangeIsExplained,
-  everyTurnIsExplained,
   nobodyObjects,
 } from "../../replay/checks/invariants/outboxes.ts";
 export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "../../replay/checks/invariants/monotonic.ts";

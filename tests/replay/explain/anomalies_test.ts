@@ -2,7 +2,9 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
 import { indexHistory } from "../../../effects/replay/timeline/index/entry_history.ts";
-import { explainLeadership, explainOddities, linesOfSentences, position } from "../../../effects/replay/mod.ts";
+import { explainLeadership, linesOfSentences } from "../../../effects/replay/mod.ts";
+import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
+import { position } from "../../../effects/replay/common/describe.ts";
 import { findOverwrittenEntries } from "../../../effects/replay/timeline/index/commits.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";

@@ -10,11 +10,11 @@ import type { Sentence } from "../../../effects/replay/common/sentence.ts";
 import {
   explainIndex,
   explainLeadership,
-  explainOddities,
   explainStep,
   explainTerm,
   linesOfSentences,
 } from "../../../effects/replay/mod.ts";
+import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";

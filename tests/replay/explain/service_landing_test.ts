@@ -48,18 +48,16 @@ Deno.test("a JSON command is shown without help, and --key finds it beyond what 
   assertNotMatch(out, /n{201}/);
 });
 
-Deno.test("a module for --data gets the command, and then the whole entry, and only a second throw is an error", async () => {
+Deno.test("a module for --data gets only the command, and its throw is an error", async () => {
   const folder = await recordedService();
   const explain = (body: string) => {
     const source = `export default (bytes) => { const text = new TextDecoder().decode(bytes); ${body} };`;
     return run("explain", folder, "--key", "vase", "--data", saved("describe.js", source));
   };
-  const forEntries = `text.includes("vase") ? "entry vase" : null`;
   const rows = [
     [`return "bid " + JSON.parse(text).lot;`, "bid vase"],
     [`return JSON.parse(text).lot === "vase" ? "only vase" : null;`, "only vase"],
-    [`if (text.startsWith("{")) throw new Error("no envelope"); return ${forEntries};`, "entry vase"],
-    [`return text.startsWith("{") ? null : ${forEntries};`, "entry vase"],
+    [`return text.startsWith("{") ? null : "the whole entry of vase";`, JSON.stringify(BIDS[0])],
     ["return null;", JSON.stringify(BIDS[0])],
   ];
   for (const [body, expected] of rows) {

@@ -9,13 +9,8 @@ import { eventsOfScript } from "../../../effects/replay/edit/script.ts";
 import { writeLog } from "../../../effects/replay/edit/write_log.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
-import {
-  buildTimeline,
-  forkTimeline,
-  objectionTo,
-  scriptOfTimeline,
-  type Timeline,
-} from "../../../effects/replay/mod.ts";
+import { buildTimeline, forkTimeline, objectionTo, type Timeline } from "../../../effects/replay/mod.ts";
+import { scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { allChecks } from "../../../effects/testing/invariants/mod.ts";
 import { right } from "../../support/either.ts";

@@ -8,7 +8,9 @@ import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_d
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
-import { type Payloads, type PlacedRecord, replayRecords } from "../../../effects/replay/recording/mod.ts";
+import type { Payloads } from "../../../effects/replay/recording/mod.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import { replayRecords } from "../records.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { addSummary, emptySummary } from "../../../effects/replay/recording/summary.ts";
 import { encode, writeMessage, writeNode } from "../../../effects/wire/mod.ts";

@@ -4,17 +4,14 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
-import {
-  diskFiles,
-  exportLines,
-  type PlacedRecord,
-  readJsonLines,
-  readRecording,
-  RecordingError,
-  type RecordingFile,
-  type Replayer,
-  replayRecords,
-} from "../../../effects/replay/recording/mod.ts";
+import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
+import { readRecording, type RecordingFile } from "../../../effects/replay/recording/reader.ts";
+import { RecordingError } from "../../../effects/replay/recording/mod.ts";
+import type { Replayer } from "../../../effects/replay/recording/replayer.ts";
+import { replayRecords } from "../records.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { type NodeRun, randomNodeRuns, record, recordOn, singleNodeRun } from "./node_runs.ts";

@@ -2,14 +2,12 @@
 import { assert } from "@std/assert";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
-import {
-  type PlacedRecord,
-  readJsonLines,
-  readRecording,
-  RecordingError,
-  replayRecords,
-} from "../../../effects/replay/recording/mod.ts";
-import { exportLines } from "../../../effects/replay/recording/mod.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { RecordingError } from "../../../effects/replay/recording/mod.ts";
+import { replayRecords } from "../records.ts";
+import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { beginFrame, endFrame, frameAt } from "../../../effects/wire/frame.ts";
 import { FORMAT_HEADER, writeFormat } from "../../../effects/wire/version.ts";
 import { Writer } from "../../../effects/wire/writer.ts";

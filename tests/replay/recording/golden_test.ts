@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { assertEquals, assertGreater } from "@std/assert";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
-import { replayRecords } from "../../../effects/replay/recording/mod.ts";
+import { replayRecords } from "../records.ts";
 import { VERSION } from "../../../effects/base/version.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { orThrow } from "../../../effects/base/problem.ts";

@@ -7,14 +7,11 @@ import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_d
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
-import {
-  type PlacedRecord,
-  readRecording,
-  type Replayer,
-  type ReplayOptions,
-  replayRecords,
-  type Watch,
-} from "../../../effects/replay/recording/mod.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import type { Replayer, ReplayOptions } from "../../../effects/replay/recording/replayer.ts";
+import { replayRecords } from "../records.ts";
+import type { Watch } from "../../../effects/replay/recording/replayed.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import type { Check } from "../../core/properties/check.ts";

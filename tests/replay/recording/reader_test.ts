@@ -3,15 +3,10 @@ import * as O from "fp-ts/lib/Option.js";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import { bootstrap, DEFAULT_OPTIONS, entryAt, type Node, proposal } from "../../../core/mod.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import {
-  describePlace,
-  type PlacedRecord,
-  readRecording,
-  RecordingError,
-  type RecordingFile,
-  type RecordingRecord,
-  replayRecords,
-} from "../../../effects/replay/recording/mod.ts";
+import { describePlace, type PlacedRecord, type RecordingRecord } from "../../../effects/replay/recording/record.ts";
+import { readRecording, type RecordingFile } from "../../../effects/replay/recording/reader.ts";
+import { RecordingError } from "../../../effects/replay/recording/mod.ts";
+import { replayRecords } from "../records.ts";
 import {
   beginSteps,
   END,

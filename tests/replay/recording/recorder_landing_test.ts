@@ -19,7 +19,9 @@ import { describeStop } from "../../../effects/runtime/node/contract/failures.ts
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
-import { type PlacedRecord, type ReplayedStep, replayRecords } from "../../../effects/replay/recording/mod.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import type { ReplayedStep } from "../../../effects/replay/recording/replayed.ts";
+import { replayRecords } from "../records.ts";
 import type { NodeRunStep } from "./instant_cluster.ts";
 import { type NodeRun, record, recordOn, recordsOn, replayed, serializeSteps, singleNodeRun } from "./node_runs.ts";
 import { releaseTest } from "../../support/tiers.ts";

@@ -1,8 +1,9 @@
 import { assert, assertEquals, assertGreater, assertLessOrEqual, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { addInflight, type Message, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
-import type { Difference, PlacedRecord, RecordingRecord } from "../../../effects/replay/recording/mod.ts";
-import { replayRecords } from "../../../effects/replay/recording/mod.ts";
+import type { Difference } from "../../../effects/replay/recording/replayed.ts";
+import type { PlacedRecord, RecordingRecord } from "../../../effects/replay/recording/record.ts";
+import { replayRecords } from "../records.ts";
 import type { RunSummary } from "../../../effects/replay/recording/summary.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, singleNodeRun } from "./node_runs.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

@@ -20,7 +20,10 @@ import {
 import { NO_LEASE } from "../../../core/roles.ts";
 import { readRuns } from "../../../effects/replay/recording/run.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
-import { hexadecimal, type PlacedRecord, replayRecords, stateHash } from "../../../effects/replay/recording/mod.ts";
+import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
+import { replayRecords } from "../records.ts";
+import { stateHash } from "../../../effects/replay/recording/state_hash.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical, hashOf } from "../../core/properties/canonical.ts";
 import { arbitraries } from "../../core/properties/messages.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { readRuns, runOf, stateAfter, stepsOf } from "../../../effects/replay/recording/run.ts";
-import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
-import { replayRecords } from "../../../effects/replay/recording/mod.ts";
+import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
+import { placedRecordsOf, replayRecords } from "../records.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
 import { chaos } from "../stories/chaos.ts";

@@ -4,7 +4,7 @@ import type { Message, Node, NodeId } from "../../../core/mod.ts";
 import { type Reducer, type Run, runOf } from "../../../effects/replay/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
-import { placedRecordsOf } from "../../../effects/replay/recording/write_run.ts";
+import { placedRecordsOf } from "../records.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";

@@ -16,7 +16,8 @@ import { play, runsOfScript, scriptOf } from "../../../effects/replay/edit/scrip
 import { doesTheSame, shrink } from "../../../effects/replay/edit/shrink.ts";
 import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { diskFiles, readRecording } from "../../../effects/replay/recording/mod.ts";
+import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { applied } from "../../testing/mutants/copy.ts";
 import { patchesOf } from "../../testing/mutants/mutant.ts";

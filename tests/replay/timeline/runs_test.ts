@@ -3,13 +3,10 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Node, NodeId } from "../../../core/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
-import {
-  type PlacedRecord,
-  readRecording,
-  type RecordingRecord,
-  replayRecords,
-  stateHash,
-} from "../../../effects/replay/recording/mod.ts";
+import type { PlacedRecord, RecordingRecord } from "../../../effects/replay/recording/record.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { replayRecords } from "../records.ts";
+import { stateHash } from "../../../effects/replay/recording/state_hash.ts";
 import { left, right } from "../../support/either.ts";
 import { importsOf } from "../../structure/cycles.ts";
 import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";

@@ -1,7 +1,8 @@
 /** Messages in a fork whose receiver was not recorded. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
-import { buildTimeline, forkTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
+import { buildTimeline, forkTimeline, runOf } from "../../../effects/replay/mod.ts";
+import { placedRecordsOf } from "../records.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { right } from "../../support/either.ts";

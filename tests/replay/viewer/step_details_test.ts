@@ -9,7 +9,8 @@ import {
 } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } from "../../../core/mod.ts";
-import { buildTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
+import { buildTimeline, runOf } from "../../../effects/replay/mod.ts";
+import { placedRecordsOf } from "../records.ts";
 import { MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { findKeyWrites } from "../../../effects/replay/explain/key_writes.ts";

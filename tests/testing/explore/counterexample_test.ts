@@ -9,7 +9,9 @@ import {
   type WorldView,
 } from "../../../effects/testing/explore/mod.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { diskFiles, readRecording, replayRecords } from "../../../effects/replay/recording/mod.ts";
+import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { replayRecords } from "../../replay/records.ts";
 import { acknowledgesAtOnce, forgetsItsVote, replacesItsLog, votesForShorterLogs, votesTwice } from "./broken.ts";
 
 interface Fault {

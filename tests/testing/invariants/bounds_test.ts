@@ -13,7 +13,8 @@ import {
   ownProgress,
   type ReadRequest,
 } from "../../../core/mod.ts";
-import { judgeStatus, queuesEnd } from "../../../effects/testing/invariants/mod.ts";
+import { judgeStatus } from "../../../effects/replay/checks/invariants/bounds.ts";
+import { queuesEnd } from "../../../effects/testing/invariants/mod.ts";
 import type { Status } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { assertViolation, follower, History, leader, logOf } from "./history.ts";
 

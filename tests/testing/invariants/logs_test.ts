@@ -1,16 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import {
-  describeEntry,
-  disputedTerm,
-  firstConflict,
-  firstMismatch,
-  firstMissing,
-  firstReplaced,
-  holds,
-  isAppendOnly,
-  isSameEntry,
-} from "../../../effects/testing/invariants/mod.ts";
+import { describeEntry, isSameEntry } from "../../../effects/replay/checks/invariants/entries.ts";
+import { firstMismatch, firstMissing, firstReplaced, holds } from "../../../effects/replay/checks/invariants/logs.ts";
 import { entry, follower, leader, logOf } from "./history.ts";
 
 describe("isSameEntry()", () => {
@@ -42,18 +33,15 @@ describe("firstMismatch()", () => {
   });
 });
 
-describe("firstReplaced() and isAppendOnly()", () => {
-  it("accept appends and compaction", () => {
+describe("firstReplaced()", () => {
+  it("accepts appends and compaction", () => {
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1, 1, 2])), 0);
-    assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 1, 2])), true);
-    assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 1]).compact(2)), true);
+    assertEquals(firstReplaced(logOf([1, 1]), logOf([1, 1]).compact(2)), 0);
   });
 
-  it("detect overwritten and truncated entries", () => {
+  it("detects overwritten and truncated entries", () => {
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1, 2, 2])), 2);
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1])), 2);
-    assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 2, 2])), false);
-    assertEquals(isAppendOnly(logOf([1, 1]), logOf([], { index: 1, term: 1 })), false);
   });
 });
 
@@ -70,14 +58,6 @@ describe("holds()", () => {
   });
 });
 
-describe("firstConflict()", () => {
-  it("is the first index that two nodes have committed differently", () => {
-    const a = follower(1, { log: logOf([1, 1]), commit: 2 });
-    assertEquals(firstConflict(a, follower(2, { log: logOf([1, 2]), commit: 1 })), 0);
-    assertEquals(firstConflict(a, follower(2, { log: logOf([1, 2]), commit: 2 })), 2);
-  });
-});
-
 describe("firstMissing()", () => {
   it("is the first committed index that the leader lacks", () => {
     const other = follower(1, { term: 1, log: logOf([1, 1]), commit: 2 });
@@ -89,12 +69,5 @@ describe("firstMissing()", () => {
   it("ignores a deposed leader", () => {
     const other = follower(1, { term: 3, log: logOf([1, 1]), commit: 2 });
     assertEquals(firstMissing(leader(2, { term: 2, log: logOf([1]) }), other), 0);
-  });
-});
-
-describe("disputedTerm()", () => {
-  it("is a term that two nodes lead", () => {
-    assertEquals(disputedTerm([leader(1, { term: 1 }), follower(2, { term: 2 }), leader(3, { term: 2 })]), 0);
-    assertEquals(disputedTerm([leader(1, { term: 2 }), follower(2, { term: 2 }), leader(3, { term: 2 })]), 2);
   });
 });

@@ -3,14 +3,12 @@ import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Message, step } from "../../../core/mod.ts";
 import { buildTimeline, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { message as messageJson } from "../../../effects/replay/recording/json_dialect.ts";
-import {
-  diskFiles,
-  exportLines,
-  fileRecorder,
-  readJsonLines,
-  readRecording,
-  replayRecords,
-} from "../../../effects/replay/recording/mod.ts";
+import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
+import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
+import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
+import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { replayRecords } from "../../replay/records.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { decodePeerMessage, encode, writeMessage } from "../../../effects/wire/mod.ts";

@@ -21,25 +21,11 @@ export function firstReplaced(before: Log, after: Log): number {
   return 0;
 }
 
-/** Whether every entry of `before` is still in `after` or covered by its snapshot. */
-export function isAppendOnly(before: Log, after: Log): boolean {
-  return after.last.index >= before.last.index && firstReplaced(before, after) === 0;
-}
-
 /** Whether the log contains `entry` or its snapshot covers it. */
 export function holds(log: Log, entry: Entry | EntryId): boolean {
   const { index, term } = entry;
   if (index <= log.snapshot.index) return index < log.snapshot.index || term === log.snapshot.term;
   return index <= log.last.index && entriesMatch(log.at(index), entry);
-}
-
-/** State Machine Safety (§5.4.3): the first index at which two nodes committed different entries, or 0. */
-export function firstConflict(a: Node, b: Node): number {
-  const to = Math.min(a.commit, b.commit, a.log.last.index, b.log.last.index);
-  for (let index = Math.max(a.log.first, b.log.first); index <= to; index++) {
-    if (!isSameEntry(a.log.at(index), b.log.at(index))) return index;
-  }
-  return 0;
 }
 
 /**
@@ -50,17 +36,6 @@ export function firstMissing(leader: Node, other: Node): number {
   if (other.term > leader.term) return 0;
   for (let index = Math.max(leader.log.first, other.log.first); index <= other.commit; index++) {
     if (index <= other.log.last.index && !holds(leader.log, other.log.at(index))) return index;
-  }
-  return 0;
-}
-
-/** Election Safety (§5.2): a term that two of the nodes lead; 0 if there is none. */
-export function disputedTerm(nodes: readonly Node[]): number {
-  for (let i = 0; i < nodes.length; i++) {
-    if (nodes[i].role !== "leader") continue;
-    for (let k = i + 1; k < nodes.length; k++) {
-      if (nodes[k].role === "leader" && nodes[k].term === nodes[i].term) return nodes[i].term;
-    }
   }
   return 0;
 }

@@ -19,15 +19,6 @@ export function everyRoleChangeIsExplained(): Check {
   };
 }
 
-/**
- * The former name of {@linkcode everyRoleChangeIsExplained}.
- *
- * @deprecated Use {@linkcode everyRoleChangeIsExplained}.
- */
-export function everyTurnIsExplained(): Check {
-  return everyRoleChangeIsExplained();
-}
-
 /** An accepted `Append` is acknowledged up to its last entry, or up to what was committed before, and no further (§5.3). */
 export function acknowledgementsAreVerified(): Check {
   const name = "An acknowledgement covers what the message has verified";

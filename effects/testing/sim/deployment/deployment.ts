@@ -10,6 +10,7 @@ import { reasonOf } from "../../../base/problem.ts";
 import type { Address, Incarnation } from "../../../runtime/storage/storage.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { Transport } from "../../../runtime/transport/transport.ts";
+import { CommittedEntries } from "../../../replay/checks/invariants/committed.ts";
 import * as invariants from "../../invariants/mod.ts";
 import { Machine, type Process } from "../simulated_host/machine.ts";
 import { Observer } from "../observe/observer.ts";
@@ -310,7 +311,7 @@ export class Deployment {
     const { clusters } = this.#world;
     const known = clusters.get(id);
     if (known !== undefined) return known;
-    const committed = new invariants.CommittedEntries();
+    const committed = new CommittedEntries();
     const checks = [
       ...[invariants.electionSafety(), invariants.leaderAppendOnly(), invariants.logMatching()],
       ...[invariants.leaderCompleteness(committed), invariants.stateMachineSafety(), invariants.oneVotePerTerm()],

@@ -11,7 +11,7 @@ import {
   DISK_INVARIANTS,
   type DiskLookup,
 } from "../../../../effects/replay/checks/invariants/disks.ts";
-import { describeEntry, isSameEntry, position } from "../../../../effects/testing/invariants/mod.ts";
+import { describeEntry, isSameEntry, position } from "../../../../effects/replay/checks/invariants/entries.ts";
 import { type Check, violated } from "../check.ts";
 import type { Host } from "../host.ts";
 

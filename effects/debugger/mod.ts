@@ -1,2 +1,0 @@
-// Where tests that `shrink` wrote before the debugger moved look for it.
-export * from "../replay/mod.ts";
