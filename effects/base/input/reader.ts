@@ -6,6 +6,7 @@ import { BadInput } from "./bad_input.ts";
 import { readChunks, readFirstBytes } from "./file_chunks.ts";
 import { isGzip } from "./gzip.ts";
 import type { ReadCount } from "./read_count.ts";
+import { MixedEncodings } from "./text_decoder.ts";
 import { TextLines, type TextLinesOptions } from "./text_lines.ts";
 
 /** Yields the lines of the file in batches. */
@@ -34,6 +35,7 @@ export async function* readLines(
     last = text.end();
   } catch (error) {
     if (error instanceof BadInput) throw error;
+    if (error instanceof MixedEncodings) throw new BadInput(`${path}: ${error.message}.`);
     if (isInstance(error, TypeError)) fail("this is not UTF-8 text. Copy the file again.");
     const why = reasonOf(error);
     if (isGzip(head)) fail(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);

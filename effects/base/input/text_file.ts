@@ -6,7 +6,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { flow, pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { describeFileError } from "./file_error.ts";
-import { encodingOf } from "./text_decoder.ts";
+import { encodingOf, FileDecoder, MixedEncodings } from "./text_decoder.ts";
 
 /** Reads a file with {@linkcode decodeText}. An error names the path and the cause. */
 export function readText(path: string): Either<string, string> {
@@ -59,17 +59,16 @@ function readBytes(path: string, name: string = nameOf(path)): Either<string, By
   return E.tryCatch(() => readFileSync(path), (error) => `Cannot read ${name}: ${describe(error)}.`);
 }
 
-/** Decodes UTF-8 or UTF-16 and normalizes line endings to LF. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark, and normalizes line endings to LF. */
 export function decodeText(bytes: Bytes): Either<string, string> {
-  const encoding = encodingOf(bytes);
+  const describe = (error: unknown): string =>
+    error instanceof MixedEncodings
+      ? error.message
+      : `it is not valid ${encodingOf(bytes).toUpperCase()} text. Save it as UTF-8`;
   return pipe(
-    // TextDecoder strips the byte order mark.
-    E.tryCatch(
-      () => new TextDecoder(encoding, { fatal: true }).decode(bytes),
-      () => `it is not valid ${encoding.toUpperCase()} text`,
-    ),
-    E.filterOrElse((text) => !text.includes("\0"), () => "it is not a text file"),
-    E.bimap((why) => `${why}. Save it as UTF-8`, (text) => text.replace(/\r\n?/g, "\n")),
+    E.tryCatch(() => new FileDecoder({}).decode(bytes, true), describe),
+    E.filterOrElse((text) => bytes[0] !== 0 && !text.includes("\0"), () => "it is not a text file. Save it as UTF-8"),
+    E.map((text) => text.replace(/\r\n?/g, "\n")),
   );
 }
 

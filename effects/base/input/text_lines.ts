@@ -1,6 +1,6 @@
 // Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and any line ending.
 // Also runs in browsers.
-import { type DecodingOptions, MixedDecoder } from "./text_decoder.ts";
+import { type DecodingOptions, FileDecoder, MixedEncodings } from "./text_decoder.ts";
 
 /** Options for input that may be corrupt. */
 export interface TextLinesOptions extends DecodingOptions {
@@ -12,7 +12,7 @@ export interface TextLinesOptions extends DecodingOptions {
 
 /** An incremental line splitter. */
 export class TextLines {
-  readonly #decoder: MixedDecoder;
+  readonly #decoder: FileDecoder;
   readonly #longest: number;
   /** The unfinished line. It is only appended to, because each search in it would copy it. */
   #rest = "";
@@ -20,11 +20,11 @@ export class TextLines {
   #returns = "";
 
   constructor({ longest = Infinity, ...decoding }: TextLinesOptions = {}) {
-    this.#decoder = new MixedDecoder(decoding);
+    this.#decoder = new FileDecoder(decoding);
     this.#longest = longest;
   }
 
-  /** Returns further lines. A short one may wait for the next chunk. Throws a `TypeError` for an invalid encoding. */
+  /** Returns further lines. Throws `MixedEncodings`, or a `TypeError` for invalid bytes. */
   push(bytes: Uint8Array): string[] {
     return this.#split(this.#decoder.decode(bytes, false));
   }
@@ -50,10 +50,20 @@ export function splitLines(text: string): string[] {
   return text.includes("\r") ? text.split(/\r{0,2}\n|\r/) : text.split("\n");
 }
 
-/** The lines of a whole text, or of its start. Throws a `TypeError` for an invalid encoding. */
+/** The lines of a whole text. Throws `MixedEncodings`, or a `TypeError` for invalid bytes. */
 export function decodeLines(bytes: Uint8Array, options?: TextLinesOptions): string[] {
   const text = new TextLines(options);
   return text.push(bytes).concat(text.end());
+}
+
+/** The lines of the first bytes of a file, for its classification. Mixed encodings are reported when the file is read. */
+export function firstLinesOf(head: Uint8Array): string[] {
+  try {
+    return decodeLines(head, { fatal: false });
+  } catch (error) {
+    if (error instanceof MixedEncodings) return [];
+    throw error;
+  }
 }
 
 const OPEN_BRACE = 0x7b;

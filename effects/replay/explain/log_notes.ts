@@ -1,5 +1,6 @@
 // Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
 // lines are counted, and the number of distinct lines is limited.
+import { stripVTControlCharacters } from "node:util";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { formatTime, type TimeRange } from "./format_time.ts";
@@ -260,11 +261,9 @@ const TEXT_LINE_PATTERN = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z) (debug|info|wa
 const UNDATED_LINE_PATTERN = /^(|.*?(?:[:|\]]| [FP]|\d\d:\d\d:\d\d\S*) +)(debug|info |warn |error) (\S.*)$/;
 const PREFIX_TIME_PATTERN = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)/;
 const FIELD_PATTERN = / ([\w.]+)=("(?:[^"\\]|\\.)*"|[^\s"=]+)/g;
-// deno-lint-ignore no-control-regex
-const ANSI_COLORS = /\x1b\[\d*m/g;
 
 export function parseLogLine(text: string): LogLine {
-  const line = text.includes("\x1b") ? text.replaceAll(ANSI_COLORS, "") : text;
+  const line = stripVTControlCharacters(text);
   const begin = line.search(/\{"(?:time|level|ready|log|message)":/);
   if (begin >= 0) return fromJson(line.slice(begin, line.lastIndexOf("}") + 1));
   const ready = /\bNode (\d+) runs\. Peers: /.exec(line)?.[1];

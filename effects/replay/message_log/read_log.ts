@@ -6,6 +6,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { describeOtherCompression, gunzipped } from "../../base/input/gzip.ts";
+import { MixedEncodings } from "../../base/input/text_decoder.ts";
 import { decodeLines, splitLines } from "../../base/input/text_lines.ts";
 import { attemptNow, type Problem, reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
@@ -104,7 +105,8 @@ function decompressed(bytes: Bytes): Bytes {
 function linesOf(bytes: Bytes, { decoding }: FilePass): readonly string[] {
   try {
     return decodeLines(bytes, decoding);
-  } catch {
+  } catch (error) {
+    if (error instanceof MixedEncodings) throw new BadInput(`log: ${error.message}.`);
     throw new BadInput("log: the bytes are not valid text. Save the file as UTF-8.");
   }
 }

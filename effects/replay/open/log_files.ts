@@ -4,7 +4,8 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { readChunks, readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeFileError } from "../../base/input/file_error.ts";
 import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
-import { decodeLines, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
+import { MixedEncodings } from "../../base/input/text_decoder.ts";
+import { firstLinesOf, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
 import { LineRestorer } from "../message_log/lines/restore_lines.ts";
 import { contentHead } from "../message_log/classify/file_kind.ts";
 
@@ -107,6 +108,7 @@ export async function* readFileLines(path: string, options: TextLinesOptions): A
   try {
     for await (const chunk of readChunks(path, head)) yield text.push(chunk);
   } catch (error) {
+    if (error instanceof MixedEncodings) throw new BadInput(`${path}: ${error.message}.`);
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
     if (head === null || !isGzip(head)) throw new BadInput(`${path}: ${describeFileError(error)}.`);
   }
@@ -141,5 +143,5 @@ export async function logNamesIn(folder: string, depth: number): Promise<LogName
 export async function isBinary(path: string): Promise<boolean> {
   const head = await contentHead(path, 512);
   return describeOtherCompression(head) === null &&
-    decodeLines(head, { fatal: false }).some((line) => line.includes("\0", 1));
+    firstLinesOf(head).some((line) => line.includes("\0", 1));
 }

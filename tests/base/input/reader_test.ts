@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { stub } from "@std/testing/mock";
 import { ReadStream } from "node:fs";
 import { gzipSync } from "node:zlib";
@@ -20,23 +20,44 @@ Deno.test("lines end in LF, CRLF or CR, wherever the chunks end", () => {
   }
 });
 
-Deno.test("the encoding may change at any line, wherever the chunks end", () => {
-  const wide = (text: string) => [...new Uint8Array(Uint16Array.from(text, (one) => one.charCodeAt(0)).buffer)];
-  const narrow = (text: string) => [...new TextEncoder().encode(text)];
-  const lines = ["first line, in UTF-8: é", "then UTF-16: é", "一上 中文", "", "and UTF-8 again: €", "a\0b", "\0last"];
-  const bytes = Uint8Array.from([
-    ...new Array(70).fill(0),
-    ...narrow(`${lines[0]}\n`),
-    ...wide(`${lines.slice(1, 4).join("\r\n")}\r\n`),
-    ...narrow(`${lines[4]}\n${lines[5]}\n${"\0".repeat(99)}last`),
-  ]);
-  for (let cut = 0; cut <= bytes.length; cut++) {
-    const text = new TextLines();
-    assertEquals(
-      [...text.push(bytes.subarray(0, cut)), ...text.push(bytes.subarray(cut)), ...text.end()],
-      lines,
-      `${cut}`,
-    );
+const wide = (text: string) => [...new Uint8Array(Uint16Array.from(text, (one) => one.charCodeAt(0)).buffer)];
+const bigEndian = (text: string) => wide(text).map((_, i, all) => all[i ^ 1]);
+const narrow = (text: string) => [...new TextEncoder().encode(text)];
+
+/** One function for each place at which two chunks can meet, and for each way to decode. */
+function readersOf(file: readonly number[]): readonly (() => string[])[] {
+  const bytes = Uint8Array.from(file);
+  return [{}, { fatal: false, escapesBytes: true }].flatMap((options) =>
+    Array.from({ length: bytes.length + 1 }, (_, cut) => () => {
+      const text = new TextLines(options);
+      return [...text.push(bytes.subarray(0, cut)), ...text.push(bytes.subarray(cut)), ...text.end()];
+    })
+  );
+}
+
+Deno.test("the byte order mark selects the encoding, wherever the chunks end", () => {
+  const lines = ["first line: é", "一上 中文", "", "€ and binary data: a\0b\0", "\0last"];
+  const text = lines.join("\n");
+  const marked = [narrow, wide, bigEndian].map((encode) => encode(`\ufeff${text}`));
+  for (const file of [narrow(text), ...marked]) {
+    for (const read of [file, [0, 0, 0, ...file]].flatMap(readersOf)) assertEquals(read(), lines);
+  }
+});
+
+Deno.test("a file with mixed encodings is refused with the cause, wherever the chunks end", () => {
+  const line = '{"node":1,"type":"Campaign"}\r\n';
+  const files = [
+    [[...narrow(line), ...wide(line)], "it has UTF-16 text"],
+    [[...narrow(line), ...wide(`\ufeff${line}`), ...narrow(line)], "it has UTF-16 text"],
+    [wide(line.trim()), "it has UTF-16 text"],
+    [bigEndian(line), "it has UTF-16 text"],
+    [[...wide(`\ufeff${line}`), ...narrow(line)], "continues as UTF-8"],
+    [[...wide("\ufeff"), ...narrow(line)], "continues as UTF-8"],
+  ] as const;
+  for (const [file, cause] of files) {
+    // Without escapes, the bytes of a second mark may be refused first.
+    const readers = readersOf(file);
+    for (const read of readers.slice(readers.length / 2)) assertThrows(read, Error, cause);
   }
 });
 

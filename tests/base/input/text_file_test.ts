@@ -1,11 +1,12 @@
 /** Secrets and PEM files are read as people save them, or refused with the cause. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { generateKeyPairSync } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { decodeText, readPem, readText } from "../../../effects/base/input/text_file.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
+import { left } from "../../support/either.ts";
 
 const utf8 = (text: string): Bytes => new TextEncoder().encode(text);
 
@@ -20,8 +21,16 @@ Deno.test("decodeText() accepts UTF-8 and UTF-16, optional byte order marks and 
   for (const bytes of [utf8(text), utf8("grün\rund €\r"), utf8(marked), utf16(marked, true), utf16(marked, false)]) {
     assertEquals(decodeText(bytes), E.right(text));
   }
-  assertEquals([decodeText(utf16("a", true)), decodeText(utf16("a", false))], [E.right("a"), E.right("a")]);
   assertEquals(decodeText(new Uint8Array()), E.right(""));
+});
+
+Deno.test("decodeText() refuses UTF-16 without a byte order mark, and names it", () => {
+  for (const isLittle of [true, false]) {
+    assertStringIncludes(
+      left(decodeText(utf16("a secret token\r\n", isLittle))),
+      "UTF-16 text, but no byte order mark",
+    );
+  }
 });
 
 Deno.test("decodeText() explains why it rejects binary data", () => {

@@ -189,7 +189,6 @@ const ENCODINGS: Readonly<
   "with a byte-order mark": (text) => new TextEncoder().encode(`\ufeff${text}`),
   "in Windows": (text) => new TextEncoder().encode(text.replaceAll("\n", "\r\n")),
   "by PowerShell": (text) => utf16(`\ufeff${text.replaceAll("\n", "\r\n")}`),
-  "in UTF-16 without its mark": (text) => utf16(text),
   "with empty lines": (text) => new TextEncoder().encode(`\n \n${text.replaceAll("\n", "\n\n")}\n`),
   "without an end of the last line": (text) => new TextEncoder().encode(text.trimEnd()),
   "with gzip": async (text) => {

@@ -86,7 +86,7 @@ Deno.test("lines of recordLog in the records of an unknown logger never pass", (
 
 Deno.test("checkLog and foldLog read gzipped bytes, and name any other compression", () => {
   const lines = concatenation("a");
-  const saved = gzipped(utf16(lines.flatMap((line, i) => dockerRecords(line, i)).join("\r\n")));
+  const saved = gzipped(utf16("\ufeff" + lines.flatMap((line, i) => dockerRecords(line, i)).join("\r\n")));
   assertEquals(check(saved), "passed");
   assertEquals(right(foldLog(saved)).get(2)?.commit, right(foldLog(lines)).get(2)?.commit);
   const result = checkLog(Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd, 0));

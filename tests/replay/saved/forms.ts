@@ -172,23 +172,13 @@ export function utf16(text: string): Uint8Array {
 
 const powerShell = (lines: Lines, mark = ""): Uint8Array => utf16(mark + lines.map((line) => `${line}\r\n`).join(""));
 
-/** `at` is the line at which a second program continues the file. */
+/** `at` varies the number of zero bytes. */
 export const ENCODINGS: Readonly<Record<string, (lines: Lines, at: number) => Uint8Array>> = {
   "UTF-8": (lines) => utf8(lines),
   "a byte order mark and CRLF": (lines) => concatBytes([utf8(["\ufeff"], ""), utf8(lines, "\r\n")]),
   "UTF-16": (lines) => powerShell(lines, "\ufeff"),
-  "UTF-16 after UTF-8": (lines, at) => concatBytes([utf8(lines.slice(0, at)), powerShell(lines.slice(at))]),
-  "UTF-8 after UTF-16": (lines, at) => concatBytes([powerShell(lines.slice(0, at), "\ufeff"), utf8(lines.slice(at))]),
   "zero bytes first": (lines, at) => concatBytes([new Uint8Array(100 + 997 * at), utf8(lines)]),
 };
-
-/** The bytes of "é€" in code page 437. */
-const CODE_PAGE_437: Readonly<Record<string, string>> = { "é": "├⌐", "€": "Γé¼" };
-
-/** Windows PowerShell decodes a program's output with the console's code page, and saves that text as UTF-16. */
-export function misdecoded(lines: Lines): Uint8Array {
-  return powerShell(lines.map((line) => line.replace(/[é€]/g, (char) => CODE_PAGE_437[char])), "\ufeff");
-}
 
 export function gzipped(bytes: Uint8Array): Uint8Array {
   return gzipSync(bytes, { level: 1 });

@@ -8,7 +8,7 @@ import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { Processes } from "../message_log/processes.ts";
 import { elect, kv } from "../message_log/tinykv_lines.ts";
-import { misdecoded, writeFiles } from "./forms.ts";
+import { writeFiles } from "./forms.ts";
 
 const linesOf = (...values: readonly object[]) => values.map((value) => JSON.stringify(value));
 
@@ -55,12 +55,6 @@ Deno.test("a logger's levels are not taken for containers whose lines may be out
   ).map((line, i) => `${i < 2 ? "DEBUG" : "INFO"} | ${line}`);
   const { violations } = right(checkLog(["raftfold: voters 1 2 3", ...lines, lines[0]]));
   assertEquals(violations.map(({ rule }) => rule), ["leader-without-majority"]);
-});
-
-Deno.test("a log that PowerShell has decoded with its code page is folded to its end", () => {
-  const lines = [...new Processes().lead(1, "café", "5 €").files.values()].flatMap((text) => text.trim().split("\n"));
-  const commitsIn = (log: string[] | Uint8Array) => [...right(foldLog(log)).values()].map(({ commit }) => commit);
-  assertEquals(commitsIn(misdecoded(lines)), commitsIn(lines));
 });
 
 /** A directory with one run, whose node 1 has restarted into a second file. */

@@ -18,7 +18,6 @@ import {
   ENCODINGS,
   gzipped,
   type Lines,
-  misdecoded,
   oneOf,
   type Random,
   ROTATIONS,
@@ -37,7 +36,7 @@ const FOREIGN_LOSSES = [
   "wrapping",
 ] as const;
 /** Only the steps of `recordLog` can show the others. */
-const LOSSES = [...FOREIGN_LOSSES, "reports at a rotation", "lines in a collector", "the code page"] as const;
+const LOSSES = [...FOREIGN_LOSSES, "reports at a rotation", "lines in a collector"] as const;
 
 type Loss = typeof LOSSES[number];
 
@@ -82,8 +81,8 @@ function save(logs: Logs, extension: string, random: Random, losses: readonly Lo
     return table[name];
   };
   const loss = random(3) === 0 ? oneOf(losses, random) : null;
-  const collectors = Object.entries(COLLECTORS).filter(([name, { writesBytes }]) =>
-    loss === "lines in a collector" ? !LOSSLESS.test(name) : loss !== "the code page" || !writesBytes
+  const collectors = Object.entries(COLLECTORS).filter(([name]) =>
+    loss !== "lines in a collector" || !LOSSLESS.test(name)
   );
   const collector = choose(Object.fromEntries(collectors), loss === "lines in a collector" ? 1 : 2);
   // A rate limit drops whole lines, of all nodes at about the same time.
@@ -141,7 +140,7 @@ function save(logs: Logs, extension: string, random: Random, losses: readonly Lo
         ? /^(?:.\[32m)?\{"version"/.test(kept[0] ?? "")
         : false;
       const shown = kept.length === 0 ? kept : toArray?.(kept) ?? kept;
-      const encode = own === "the code page" ? misdecoded : isText ? choose(ENCODINGS, 2) : undefined;
+      const encode = isText ? choose(ENCODINGS, 2) : undefined;
       const bytes = (encode ?? ENCODINGS["UTF-8"])(shown, random(shown.length + 1));
       const isCompressed = age > 0 && choose({ gzip: true }, 3);
       const name = age === 0 ? names[i] : rotate!(names[i], age);
@@ -245,7 +244,7 @@ landingTest("long commands and their characters survive each form that keeps the
     const commands = ["a", "é", "x".repeat(random(6)) + "é€x".repeat(3_000), "b", "c"];
     const { files } = new Processes().lead(1, ...commands);
     const logs = new Map([...files.values()].map((text, i) => [i + 1, text.trim().split("\n")]));
-    const saved = save(logs, ".log", random, ["the code page", "reports at a rotation", "lines in a collector"]);
+    const saved = save(logs, ".log", random, ["reports at a rotation", "lines in a collector"]);
     const reasons = await compare(saved, true, `seed ${seed}`);
     const isExplained = saved.loss !== null || (saved.mayBeDamaged && reasons?.includes("within a character"));
     assert(reasons === null || isExplained, `seed ${seed}: ${saved.forms} has changed the verdict: ${reasons}`);

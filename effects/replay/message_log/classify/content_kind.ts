@@ -1,7 +1,7 @@
 // Detects the kind of a recording from its first bytes. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../../core/entry.ts";
 import { describeOtherCompression } from "../../../base/input/gzip.ts";
-import { decodeLines } from "../../../base/input/text_lines.ts";
+import { firstLinesOf } from "../../../base/input/text_lines.ts";
 import { FORMATS, startsWithMagic } from "../../../wire/version.ts";
 import { isEtcdHeader } from "../../etcd/translate.ts";
 import { HEADER_FIELD } from "../../recording/read_jsonl.ts";
@@ -12,16 +12,16 @@ export type FileKind = "segment" | "lines" | "etcd" | "log" | "other";
 /** The number of leading bytes that {@linkcode kindOfContent} needs. */
 export const HEAD_BYTES = 64;
 
-/** A file that was truncated under its writer begins with zero bytes. A single one may be half a character of UTF-16. */
+/** A file that was truncated under its writer begins with zero bytes. */
 export function withoutLeadingZeros(bytes: Bytes): Bytes {
   const start = bytes.findIndex((byte) => byte !== 0);
-  return bytes.subarray(start < 0 ? bytes.length : start > 4 ? start : 0);
+  return bytes.subarray(start < 0 ? bytes.length : start);
 }
 
 /** `head` is the decompressed start of a file. `firstLine` reads its first non-blank line, and is called only if needed. */
 export async function kindOfContent(head: Bytes, firstLine: () => Promise<string>): Promise<FileKind> {
   if (startsWithMagic(head, FORMATS.recording.magic, 4)) return "segment";
-  const text = decodeLines(head, { fatal: false }).join("\n").trimStart();
+  const text = firstLinesOf(head).join("\n").trimStart();
   // The second line identifies a recording with a corrupt header, which would otherwise pass for a message log.
   if (text.startsWith(`{"${HEADER_FIELD}":{`) || text.includes('\n{"segment":{')) return "lines";
   if (text.includes("\0") || describeOtherCompression(head) !== null) return "other";

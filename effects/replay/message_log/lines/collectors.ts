@@ -1,7 +1,7 @@
 // Recognizes what log collectors put around a program's line: a prefix, or a JSON record.
 import * as O from "fp-ts/lib/Option.js";
 import { isObject } from "../../../json/struct.ts";
-import { decodeWithEscapes } from "../../../base/input/text_decoder.ts";
+import { decodeWithEscapes } from "../../../base/input/escaped_bytes.ts";
 
 /** A program's output, and what its collector says about it. */
 export interface Collected {

@@ -11,12 +11,11 @@
 //
 // Where a step finds that something is missing, it passes on an interruption instead.
 import * as O from "fp-ts/lib/Option.js";
-import { withoutEscapes } from "../../../base/input/text_decoder.ts";
+import { withoutEscapes } from "../../../base/input/escaped_bytes.ts";
 import { splitLines } from "../../../base/input/text_lines.ts";
 import { timeOf, TIMESTAMP } from "../formats/foreign/timestamp.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
 import { endsLikeRecordedHeader, isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../formats/native/log_line.ts";
-import { withoutCodePage } from "./code_page.ts";
 import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
 import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
@@ -26,6 +25,7 @@ import { EXACT_MARKER } from "../formats/native/marker.ts";
 /** Compose may show the times of a container whose program writes records. */
 const MAX_COLLECTORS = 4;
 
+// This file also runs in browsers, which lack `stripVTControlCharacters`.
 // deno-lint-ignore no-control-regex
 const COLOR = /\x1b\[[\d;]{0,40}[mK]/g;
 
@@ -61,8 +61,6 @@ interface SplitLine {
 export class LineRestorer {
   /** The number of the latest line. */
   line = 0;
-  /** Whether some of the text was saved as UTF-16. */
-  hasUtf16 = false;
   readonly #maxChars: number;
   readonly #records = new RecordReader();
   readonly #wrapped: WrappedLines;
@@ -120,9 +118,8 @@ export class LineRestorer {
   }
 
   #decoded(line: SavedLine): SavedLine {
-    const restored = this.hasUtf16 && isRecordedLine(line.text) ? withoutCodePage(line.text) : line.text;
     const prefix = withoutEscapes(line.prefix);
-    const text = withoutEscapes(restored);
+    const text = withoutEscapes(line.text);
     return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
   }
 

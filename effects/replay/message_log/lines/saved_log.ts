@@ -131,13 +131,7 @@ export class SavedLog {
     const restorer = new LineRestorer((line) => void (wantsMore &&= takeOwn(line)), this.#maxLineChars);
     const repeats = new RepeatedLines((line) => restorer.push(line), (count) => restorer.line += count);
     const receiver = this.isRotated ? repeats : restorer;
-    const decoding = {
-      fatal: isStrict,
-      escapesBytes: true,
-      onUtf16: () => void (restorer.hasUtf16 = true),
-      longest: this.#maxLineChars,
-      mayBeEmpty: true,
-    };
+    const decoding = { fatal: isStrict, escapesBytes: true, longest: this.#maxLineChars, mayBeEmpty: true };
     for (const [i, { file, followsGap = false }] of this.parts.entries()) {
       if (!wantsMore) break;
       this.#offsets[i] = restorer.line;

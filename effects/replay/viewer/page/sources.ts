@@ -1,7 +1,7 @@
 // Reads served recordings and local files as sources for a timeline.
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../base/input/gzip.ts";
-import { decodeLines, isBlank, TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
+import { firstLinesOf, isBlank, TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
 import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../message_log/classify/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
@@ -46,7 +46,7 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
 
 async function formatOf(file: File): Promise<SourceInfo["format"]> {
   const { value: head = new Uint8Array() } = await (await decompressed(file.stream())).getReader().read();
-  const firstLine = decodeLines(head, { fatal: false }).find((line) => !isBlank(line)) ?? "";
+  const firstLine = firstLinesOf(head).find((line) => !isBlank(line)) ?? "";
   const kind = await kindOfContent(withoutLeadingZeros(head).subarray(0, HEAD_BYTES), () => Promise.resolve(firstLine));
   if (kind === "other") throw new Error(`${file.name} is not a recording or a message log.`);
   return kind === "segment" ? "segments" : kind;
