@@ -8,6 +8,7 @@ import { makeDirectory } from "../input/data_dir.ts";
 import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "../input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../input/no_space.ts";
 import { type Disk, DiskError, type DiskFile, NoSpaceError } from "./disk.ts";
+import { flushDriveCache } from "../platform/drive_cache.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { type OpenLock, openLock } from "../platform/lock_file.ts";
 import { mayRead } from "../platform/permissions.ts";
@@ -121,7 +122,15 @@ class SystemFile implements DiskFile {
 
   sync(): Promise<void> {
     return new Promise((resolve, reject) => {
-      fs.fdatasync(this.#syncFile, (error) => error ? reject(diskError(this.#path, error)) : resolve());
+      fs.fdatasync(this.#syncFile, (error) => {
+        try {
+          if (error) throw error;
+          if (this.#syncFile !== CLOSED) flushDriveCache(this.#syncFile);
+          resolve();
+        } catch (failure) {
+          reject(diskError(this.#path, failure));
+        }
+      });
     });
   }
 

@@ -2,10 +2,17 @@
 import fs from "node:fs";
 import process from "node:process";
 import { isInstance } from "../realm.ts";
+import { flushDriveCache } from "./drive_cache.ts";
 import { withSpareFiles } from "./spare_files.ts";
 
 /** Makes SQLite flush the drive's cache on macOS, which a plain fsync does not do. Other systems ignore the pragmas. */
 export const SQLITE_FULL_FSYNC = "PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON";
+
+/** Makes the writes to an open file durable. */
+export function fsyncDescriptor(file: number): void {
+  fs.fsyncSync(file);
+  flushDriveCache(file);
+}
 
 /** Makes a file's contents durable. It is opened for writing because Windows cannot sync a read-only handle. */
 export function fsyncFile(path: string): void {
@@ -40,7 +47,7 @@ export function renameFile(from: string, to: string): void {
 function fsyncPath(path: string, flags: number): void {
   const file = withSpareFiles(() => fs.openSync(path, flags));
   try {
-    fs.fsyncSync(file);
+    fsyncDescriptor(file);
   } finally {
     fs.closeSync(file);
   }

@@ -9,6 +9,7 @@ import fs from "node:fs";
 import process from "node:process";
 import { reasonOf } from "../problem.ts";
 import { isInstance } from "../realm.ts";
+import { fsyncDescriptor } from "./fsync.ts";
 import { promptsToRead } from "./permissions.ts";
 import { FlockFailure, isOutOfFiles, isReadShortage } from "./shortage.ts";
 
@@ -166,7 +167,7 @@ function heldBy(descriptor: number): OpenLock {
     write: (bytes) => void fs.writeSync(descriptor, bytes, 0, bytes.length, 0),
     clear(): void {
       fs.ftruncateSync(descriptor, 0);
-      fs.fsyncSync(descriptor);
+      fsyncDescriptor(descriptor);
     },
   };
   return { release: closer(descriptor), file };

@@ -2,13 +2,15 @@
 import childProcess from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
 import { DiskError } from "../../../effects/base/disk/disk.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { lockFile } from "../../../effects/base/platform/lock_file.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
+import { left } from "../../support/either.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
@@ -144,5 +146,38 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     });
     await assertRejects(() => file.sync(), DiskError);
     assertEquals(inodes, [fs.statSync(`${folder}/log`).ino]);
+  });
+
+  it("in Bun on macOS, every sync flushes the drive's cache, or the storage does not open", async () => {
+    const calls: number[] = [];
+    let errno = 0;
+    const fcntl = (file: number, command: number): number => {
+      assertEquals(command, 51);
+      calls.push(fs.fstatSync(file).ino);
+      return errno === 0 ? 0 : -1;
+    };
+    const ffi = { dlopen: () => ({ symbols: { fcntl, __error: () => 1 } }), read: { i32: () => errno } };
+    replace(process, "platform", "darwin");
+    Object.assign(globalThis, { Bun: {} });
+    restores.push(() => Reflect.deleteProperty(globalThis, "Bun"));
+
+    replace(process, "getBuiltinModule", () => undefined);
+    assertStringIncludes(left(await fileStorage(`${folder}/data`).open()).message, "needs bun:ffi");
+
+    replace(process, "getBuiltinModule", (name: string) => name === "bun:ffi" ? ffi : undefined);
+    const disk = systemDisk(folder);
+    const file = disk.open("file", { create: true });
+    try {
+      await file.sync();
+      disk.syncFolder("");
+      assertEquals(calls, [`${folder}/file`, folder].map((path) => fs.statSync(path).ino));
+      errno = 45; // ENOTSUP
+      await file.sync();
+      errno = 5; // EIO
+      await assertRejects(() => file.sync(), DiskError, "F_FULLFSYNC failed");
+      assertThrows(() => disk.syncFolder(""), DiskError, "F_FULLFSYNC failed");
+    } finally {
+      file.close();
+    }
   });
 });

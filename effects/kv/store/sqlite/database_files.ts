@@ -14,7 +14,7 @@ import { isMissing } from "../../../base/disk/unlinked.ts";
 import { makeDirectory } from "../../../base/input/data_dir.ts";
 import { isForbidden } from "../../../base/input/file_error.ts";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
-import { fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
+import { fsyncDescriptor, fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
 import { mayRead } from "../../../base/platform/permissions.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { headerOf, withFile } from "./wal_file.ts";
@@ -180,7 +180,7 @@ export function overwrite(path: string, bytes: Uint8Array): void {
   const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
   try {
     fs.writeSync(file, bytes, 0, bytes.length, 0);
-    fs.fsyncSync(file);
+    fsyncDescriptor(file);
   } finally {
     fs.closeSync(file);
   }
