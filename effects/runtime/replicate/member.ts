@@ -31,6 +31,7 @@ import {
   type MemberOptions,
   membersById,
 } from "./member_options.ts";
+import { refuseDataOfOtherPort } from "./other_port.ts";
 import { OutageWatch, type WatchedNode } from "./outage_watch.ts";
 import { ignoredByGit } from "./own_directory.ts";
 import { waitingForPredecessor } from "./predecessor.ts";
@@ -81,9 +82,13 @@ export async function startMember<Command, Reply, Query, Answer>(
   const { id } = options;
   const { address, bound, cluster } = checkPlacement(options);
   const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
+  const isDefault = dataDir === undefined && !options.storage;
+  if (kind === "store" && isDefault && !options.join && previous === undefined) {
+    refuseDataOfOtherPort(directory, [...cluster.values()]);
+  }
   const ownStorage = options.storage ?? storageIn(logDirectory(directory), diskAt);
   const { storage, transport } = waitingForPredecessor(
-    dataDir === undefined && !options.storage ? ignoredByGit(ownStorage, directory) : ownStorage,
+    isDefault ? ignoredByGit(ownStorage, directory) : ownStorage,
     options.transport ?? tcp({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
     options,
     signal,
