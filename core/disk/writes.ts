@@ -5,7 +5,8 @@
 // further delete then waits for room. On the leader, it waits until its timeout, or until a client sends a write that
 // fits. On a follower, it waits for half of its timeout and at most ten seconds, or until a client sends any other
 // write.
-import { payloadSize, type Proposal } from "../entry.ts";
+import { type Entry, payloadSize, type Proposal } from "../entry.ts";
+import type { Append } from "../message.ts";
 import type { DiskVerdict } from "./assess.ts";
 import { roomToRewrite } from "./flush.ts";
 import { AMPLIFICATION, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
@@ -131,4 +132,15 @@ export function takesEntries(
 ): "yes" | "ifNeeded" | "no" {
   if (usableRoom(disk) >= AMPLIFICATION * bytes) return "yes";
   return areCommitted && roomAbove(MARKS.exhausted, disk) < AMPLIFICATION * bytes ? "no" : "ifNeeded";
+}
+
+/**
+ * What a follower takes of a leader's message while nothing that it stores is durable. It must not count toward the
+ * quorum of a write, so it takes a command only once that has committed. A new leader's first entry, with all before
+ * it, must still commit, because reads and backups wait for that.
+ */
+export function withoutUncommittedWrites(append: Append, isWrite: (entry: Entry) => boolean): Append {
+  const { commit, entries, term } = append;
+  const end = entries.findIndex((entry) => entry.term === term && entry.index > commit && isWrite(entry));
+  return end < 0 ? append : { ...append, entries: entries.slice(0, end) };
 }

@@ -100,5 +100,9 @@ const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   TransferTimedOut: { status: 503, message: "The leadership transfer timed out." },
   Replaced: { status: 503, message: "A new leader overwrote the log entry. Retry the request." },
   DiskFull: { status: 507, message: "A disk is nearly full, so writes that add data are rejected." },
+  DirectoryDeleted: {
+    status: 503,
+    message: "This node's data directory was deleted or moved, so it accepts no writes.",
+  },
   Aborted: { status: 503, message: "The request was aborted, or the node is shutting down." },
 };

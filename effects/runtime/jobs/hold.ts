@@ -1,7 +1,7 @@
 // A worker's exclusive use of a job's directory, from its takeover until it releases the directory or loses it.
 //
-// Every node also checks for a deleted directory (`node/replica/disk_space.ts`), but that check cannot replace this one.
-// It asks whether the node's data will be there at the next start, and only raises an alarm, because the running node
+// Every node also checks for a deleted directory (`node/replica/directory_watch.ts`), but that cannot replace this check.
+// It asks whether the node's data will be there at the next start, and only refuses writes, because the running node
 // may have the last copy. This one asks whether the lock still excludes other workers, and must stop the job if it does
 // not. It also has to work while no node runs, as when the holder waits for its cluster.
 import * as O from "fp-ts/lib/Option.js";

@@ -140,7 +140,8 @@ export class Inbound implements WatchingHandler {
     const moveReason = this.#parts.leadership.whyIgnored(message);
     if (O.isSome(moveReason)) return { ...ignored(message, "PeerRefused"), moveReason: moveReason.value };
     const reason = this.#whyIgnored(message);
-    return reason === null ? message : ignored(message, reason);
+    if (reason !== null) return ignored(message, reason);
+    return message.type === "Append" ? this.#parts.disk.directory.acceptable(message) : message;
   }
 
   #whyIgnored(message: PeerMessage): IgnoreReason | null {

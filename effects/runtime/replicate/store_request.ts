@@ -99,7 +99,13 @@ export interface RetryContext {
 }
 
 export const RETRY_DELAY_MS = 100;
-const PERMANENT: ReadonlySet<WhyRejected> = new Set(["TooLarge", "InvalidRequest", "QueryFailed", "KeyReused"]);
+const PERMANENT: ReadonlySet<WhyRejected> = new Set([
+  "TooLarge",
+  "InvalidRequest",
+  "QueryFailed",
+  "KeyReused",
+  "DirectoryDeleted",
+]);
 
 /** Whether a retry would fail in the same way. */
 export function isPermanent(error: ProposeError): boolean {

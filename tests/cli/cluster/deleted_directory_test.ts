@@ -36,12 +36,13 @@ for (const [store, part] of [["memory", ""], ["sqlite", ""], ["sqlite", "/kv"]])
       await write(leader, 0, 10);
       // This leaves a snapshot file.
       assertEquals((await run("backup", world.path("earlier"), "--http", http)).code, 0);
-      await write(leader, 10, 20);
+      await write(leader, 10, 30);
       if (part === "") await removeSnapshotsFirst(world.path(`${leader.node.status().id}/raft`));
       for (const id of IDS) await Deno.remove(world.path(id) + part, { recursive: true });
-      await write(leader, 20, 30);
 
       await waitFor("the advice", async () => ADVICE.test((await run("doctor", http)).text));
+      const refused = await fetch(`http://${http}/raw/default/late`, { method: "PUT", body: "value" });
+      assertEquals([refused.status, (await refused.json()).error.reason], [503, "DirectoryDeleted"]);
       const status = await run("status", http);
       assertMatch(status.text, ADVICE);
       assertEquals(status.code, 1);

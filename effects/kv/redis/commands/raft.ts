@@ -1,4 +1,5 @@
 // The RAFT command, for cluster administration.
+import { reasonOf } from "../../../base/problem.ts";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
@@ -54,7 +55,8 @@ export const RAFT: CommandSpec = container(
       [],
       (_, { server }) => ({
         type: "RunAlone",
-        run: async () => integer(await server.node.compact()),
+        run: () =>
+          server.node.compact().then(integer, (cause) => error(`ERR ${reasonOf(cause).replaceAll(/\s+/g, " ")}`)),
       }),
     ),
   ],

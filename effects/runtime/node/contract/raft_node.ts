@@ -17,6 +17,8 @@ export type WhyRejected =
   | "Overloaded"
   /** The command can add data, and a voter's disk is nearly full. See `message`. */
   | "DiskFull"
+  /** This node's data directory was deleted or moved, so it accepts no writes. */
+  | "DirectoryDeleted"
   /** The encoded command exceeds `maxCommandBytes`. */
   | "TooLarge"
   /** The request was aborted or timed out, or the node closed, before it was submitted. */
@@ -361,7 +363,7 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   setLeaderPriority(priority: number): void;
   /** Changes the membership through the leader. Resolves with the new configuration once the change is complete. */
   changeMembers(changes: MemberChanges, options?: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>>;
-  /** Takes a snapshot, compacts the log, and resolves with the snapshot's index. */
+  /** Takes a snapshot, compacts the log, and resolves with the snapshot's index. Rejects if the snapshot fails. */
   compact(): Promise<number>;
   /** Takes an online backup that contains every write acknowledged before the call. The caller must close the file. */
   backup(options?: RequestOptions): Promise<Either<ReadError, SnapshotFile>>;

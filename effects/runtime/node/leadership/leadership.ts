@@ -222,8 +222,8 @@ export class Leadership {
     if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
     const corrupt = applier.corruption !== null;
     const { priority } = this.#state;
-    // To the reducer, a disk that is about to take no more entries is as good as stalled.
-    const stalled = this.#state.stalled !== null || this.#parts.disk.isExcused;
+    // To the reducer, a disk that is about to take no more entries, or has lost its directory, is as good as stalled.
+    const stalled = this.#state.stalled !== null || this.#parts.disk.isExcused || this.#parts.disk.directory.isLost;
     // Promises delay only early elections, so they are waived only where those can happen.
     const waivesLease = connections.areWatched && !needsLease && !settings.leaseReads;
     const leaseEndsOnDisconnect = connections.canEndLease;

@@ -21,7 +21,7 @@ export interface ViewParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly cluster: ClusterGuard;
   readonly delays: Delays;
-  readonly disk: Pick<DiskWatch, "isExcused">;
+  readonly disk: Pick<DiskWatch, "isExcused"> & { readonly directory: { readonly isLost: boolean } };
   readonly isLeaving: (id: NodeId) => boolean;
   readonly leaderWork: LeaderWork;
   readonly network: PeerNetwork;
@@ -48,7 +48,7 @@ export function hasNews(parts: ViewParts, { at, hasLeader, term }: LastDecision,
 
 function isImpaired(parts: ViewParts): boolean {
   const { delays, disk, engine } = parts;
-  return !isFit(engine.node) || delays.isRestoring || disk.isExcused;
+  return !isFit(engine.node) || delays.isRestoring || disk.isExcused || disk.directory.isLost;
 }
 
 export function leadershipView(parts: ViewParts, speedTests: LeadershipView["speedTests"]): LeadershipView {

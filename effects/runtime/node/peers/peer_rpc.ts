@@ -266,6 +266,7 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   QueryFailed: 24,
   KeyReused: 25,
   DiskFull: 26,
+  DirectoryDeleted: 27,
 });
 
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */

@@ -7,6 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isAmple } from "../../../../core/disk/reserve.ts";
 import { compactionForRoom } from "../../../../core/disk/snapshots.ts";
 import { NO_BYTES } from "../../../../core/entry.ts";
+import { Problem } from "../../../base/problem.ts";
 import type { ApplyProgress } from "./apply.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
@@ -32,6 +33,10 @@ const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
 const CHANGE_IS_PERMANENT = "The log has reached its limit, so a snapshot stores the state of the changed replay. " +
   "The old code can no longer undo the change on this node";
+
+function cannotCompact(reason: string): Problem {
+  return new Problem(`Cannot take a snapshot, so the log was not compacted: ${reason.replace(/\.$/, "")}.`);
+}
 
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
@@ -78,15 +83,22 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (!snapshots.isReady) return;
     if (this.#parts.marks.difference !== null) this.#parts.logger.log("warn", CHANGE_IS_PERMANENT);
-    this.compact().catch((error) => snapshots.failed(error));
+    this.#compactNow().catch((error) => snapshots.failed(error));
   }
 
-  /**
-   * Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable.
-   */
+  /** Compacts at the program's request. Unlike an automatic compaction, it rejects if the state was not stored. */
   async compact(): Promise<number> {
-    const { applier, clock, engine } = this.#parts;
-    if (applier.corruption !== null) return engine.node.log.snapshot.index;
+    const { applier, machine, signal, snapshots } = this.#parts;
+    if (applier.corruption !== null) throw cannotCompact("the state is corrupt, and waits for its repair");
+    const covered = await this.#compactNow();
+    if (machine.durability === undefined && snapshots.failure !== null) throw cannotCompact(snapshots.failure);
+    if (signal.aborted) throw cannotCompact("the node has stopped");
+    return covered;
+  }
+
+  /** Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable. */
+  async #compactNow(): Promise<number> {
+    const { clock } = this.#parts;
     const covered = await this.#makeDurable();
     this.#compactTo(covered);
     // Let the event loop process the compaction before resolving.

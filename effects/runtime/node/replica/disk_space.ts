@@ -1,5 +1,4 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
-// Also raises the alarm for a deleted data directory.
 import * as O from "fp-ts/lib/Option.js";
 import { isLearner } from "../../../../core/configuration.ts";
 import {
@@ -31,8 +30,6 @@ import {
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
-import { isUnlinked } from "../../../base/disk/unlinked.ts";
-import type { Alarm } from "../../diagnosis/observation.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { supports } from "../state/cluster_record.ts";
@@ -43,15 +40,13 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { DiskStatus } from "../contract/raft_node.ts";
 import type { Durability } from "../../../machine/state_machine.ts";
+import { DirectoryWatch } from "./directory_watch.ts";
 
 interface DiskWatchParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
   readonly persistence: Persistence;
   readonly probes: PeerProbes;
 }
-
-/** How often a node checks that its data directory still exists. */
-const DIRECTORY_CHECK_MS = 2_000;
 
 export class DiskWatch {
   /** This node's volume at the last measurement, if its size is known. */
@@ -60,6 +55,7 @@ export class DiskWatch {
   snapshotBytes = 0;
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
+  readonly directory: DirectoryWatch;
   readonly #parts: DiskWatchParts;
   #verdict: DiskVerdict = noVerdict();
   /** What the verdict is based on. */
@@ -73,29 +69,13 @@ export class DiskWatch {
   #headroom = Infinity;
   /** Whether this node ignored the latest entries. Large ones are ignored before the usable room is gone. */
   #hasPostponed = false;
-  #directory = { misses: 0, checkedAt: -Infinity };
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.measure();
     parts.journal.poll(() => obstacleAlarm(parts.identity.id, obstacleOf(parts.machine.durability), this.own));
     parts.journal.poll(() => neededSpaceAlarm(parts.identity.id, obstacleOf(parts.machine.durability)));
-    parts.journal.poll(() => this.#directoryAlarm());
-  }
-
-  /**
-   * Warns that the open files have lost their names. The node keeps running, because those files may be the last copy of
-   * its data. `startJob` has a check of its own with the opposite reaction, and `jobs/hold.ts` says why.
-   */
-  #directoryAlarm(): Alarm | null {
-    const { clock, identity: { id: peer }, machine, storage } = this.#parts;
-    const now = clock.now();
-    if (now >= this.#directory.checkedAt + DIRECTORY_CHECK_MS) {
-      const isDeleted = isUnlinked(storage) || isUnlinked(machine.durability ?? {});
-      this.#directory = { misses: isDeleted ? this.#directory.misses + 1 : 0, checkedAt: now };
-    }
-    // `startJob` starts to close its node within a second, and gives its own advice. The second miss leaves it the time.
-    return this.#directory.misses > 1 ? { type: "Alert", peer, code: "DirectoryDeleted", what: IS_DELETED } : null;
+    this.directory = new DirectoryWatch(parts);
   }
 
   /** Measures this node's volume now. */
@@ -310,7 +290,6 @@ export class DiskWatch {
   }
 }
 
-const IS_DELETED = "its data directory was deleted or moved, so it may lose its data when it stops";
 const IS_FULL = "its disk is nearly full. Delete data or enlarge its volume";
 const BLOCKS_WRITES =
   "its disk is nearly full, so writes that add data are rejected. Delete data or enlarge its volume";

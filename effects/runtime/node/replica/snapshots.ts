@@ -82,8 +82,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #sending = new Map<NodeId, EntryId>();
   /** The number of callers that wait for a file and cannot use a stream. */
   #fileReaders = 0;
-  /** Whether the last file failed for lack of space. */
+  /** Whether the last file failed for lack of space or of a directory. A stream needs neither. */
   #lackedRoom = false;
+  /** Why the last call of `make` has made no snapshot, unless there was no state to store. */
+  failure: string | null = null;
   readonly #streams = new Map<StreamedSnapshot, OpenStream>();
   /** The stream that the reducer may send. A stream serves only one follower. */
   #spare: StreamedSnapshot | null = null;
@@ -169,6 +171,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       }
     }
     if (latest === null || this.isMaking || applier.isRestoring || this.#sending.size > 0) return;
+    if (disk.directory.isLost) return;
     if (applier.failedLoad !== null && latest.index < node.log.snapshot.index) {
       // `dropSnapshots` would keep the file, because the state has not reached the snapshot that supersedes it.
       this.#latest = O.none;
@@ -361,7 +364,6 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Takes a snapshot at the applied index and opens it. */
   async file(): Promise<Option<SnapshotFile>> {
-    if (isUnlinked(this.#parts.storage)) return O.fromNullable(await this.#stream());
     if (O.toNullable(this.#latest)?.index === this.#parts.applier.index) await this.#verifyLatest(); // It is reused.
     await this.#making; // A snapshot in progress may predate this call.
     const made = await this.make();
@@ -436,8 +438,15 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   async #makeNow(): Promise<Option<Snapshot>> {
     const { applier, clock, disk, events, journal, logger, machine, signal } = this.#parts;
+    this.failure = null;
     const snapshot = applier.corruption === null ? this.#describeState() : null;
     if (snapshot === null) return O.none;
+    if (isUnlinked(this.#parts.storage)) { // The attempt would stop the node.
+      this.failure = "the data directory was deleted or moved";
+      this.#lackedRoom = true;
+      this.#retryAt = clock.now() + NO_ROOM_DELAY_MS;
+      return O.none;
+    }
     const { index } = snapshot;
     const latest = O.toNullable(this.#latest);
     if (latest?.index === index && storedBytes(this.#parts.storage, latest) > 0) return this.#offer(latest);
@@ -458,6 +467,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       this.#removeOthers();
       return this.#offer(snapshot);
     } catch (error) {
+      this.failure = reasonOf(error);
       this.#lackedRoom = isDiskFull(error);
       if (signal.aborted || applier.suspendIfCorrupt(error)) return O.none;
       const risk: LogFields = machine.durability === undefined ? { clusterRisk: LOG_GROWS } : {};

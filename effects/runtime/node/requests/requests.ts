@@ -28,6 +28,7 @@ const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
   "SteppedDown",
   "Overloaded",
   "DiskFull",
+  "DirectoryDeleted",
   "TooManyKeys",
   "Aborted",
   "Replaced",

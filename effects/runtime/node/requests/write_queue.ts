@@ -34,7 +34,7 @@ export interface SessionRequestOptions extends RequestOptions {
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
   readonly arrivals: Arrivals;
-  readonly disk: Pick<DiskWatch, "fits" | "whyFull">;
+  readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;
   readonly requests: Requests;
 }
 
@@ -215,14 +215,17 @@ export class WriteQueue<Command, Reply> {
     this.expire(Infinity, "Aborted");
   }
 
-  /** Returns the rejection if the voters have no room for `command`. */
+  /** Returns the rejection if this node has lost its directory, or the voters have no room for `command`. */
   #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
     const { disk, machine, requests } = this.#parts;
     // Proposals that lack space give way to a command that fits, so they do not count against it.
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
     const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);
-    if (fits("data") || fits(diskUseIn(machine, command))) return null;
-    const rejection = requests.rejected("DiskFull", disk.whyFull());
+    const isLost = disk.directory.refusesWrites();
+    if (!isLost && (fits("data") || fits(diskUseIn(machine, command)))) return null;
+    const rejection = isLost
+      ? requests.rejected("DirectoryDeleted", DIRECTORY_REMEDY)
+      : requests.rejected("DiskFull", disk.whyFull());
     requests.writeFailed(rejection);
     return E.left(rejection);
   }
@@ -279,6 +282,9 @@ export class WriteQueue<Command, Reply> {
     this.#bytes = entries.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
   }
 }
+
+const DIRECTORY_REMEDY = "Keep the node running, because it may have the only copy of the data. Move its data " +
+  "directory back, or take a backup. See docs/guides/troubleshooting.md#the-data-directory-was-deleted.";
 
 /** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
 export const LOG_IS_FULL =

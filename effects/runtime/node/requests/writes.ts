@@ -47,7 +47,7 @@ interface WritesParts<Command, Reply> extends NodeContext {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
+  readonly disk: Pick<DiskWatch, "directory" | "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -115,6 +115,8 @@ export class Writes<Command, Reply> {
   receive(forwarded: readonly Proposal[], term: number): Promise<AppendResult> {
     if (!this.#mayAppendCommands()) return Promise.resolve(E.left("NoLeader"));
     if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
+    // The sender has its own directory, so it can take over. Its clients only have to wait.
+    if (this.#parts.disk.directory.refusesWrites()) return Promise.resolve(E.left("TransferInProgress"));
     const entries = forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
     this.#parts.engine.wake();
     return new Promise((report) => this.#received.push({ entries, term, report }));

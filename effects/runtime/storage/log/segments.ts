@@ -190,7 +190,7 @@ export class Segments {
   /** Deletes at most one segment that durable compaction up to `index` has made obsolete. */
   removeOne(index: number): void {
     if (this.#closed.count === 1 && this.synced < this.#start + this.#baseEnd) return;
-    this.#closed.removeOne(index);
+    if (this.#closed.hasObsolete(index) && !this.isUnlinked) this.#closed.removeFirst();
   }
 
   /** Appends the empty record that marks a clean shutdown, unless the log already ends with one. */
@@ -266,6 +266,8 @@ export class Segments {
   #prepare(): void {
     const half = this.#limit / 2;
     if (this.#end < half) return;
+    // Without its directory, the node must keep running, so the current segment grows instead.
+    if (this.#next === null && this.isUnlinked) return;
     const sequence = this.#sequence + 1;
     try {
       this.#next ??= new NextSegment(this.#folder, this.#health, sequence, this.#sizeOfNext());
@@ -344,10 +346,13 @@ class ClosedSegments {
    * Deletes the oldest segment if durable compaction up to `index` covers it. Deletion is slow, so each call deletes at
    * most one.
    */
-  removeOne(index: number): void {
-    const [first] = this.#segments;
-    if (first === undefined || first.last > index) return;
-    this.#folder.remove(segmentName(first.sequence));
+  /** Whether compaction up to `index` has made the oldest segment obsolete. */
+  hasObsolete(index: number): boolean {
+    return this.#segments.length > 0 && this.#segments[0].last <= index;
+  }
+
+  removeFirst(): void {
+    this.#folder.remove(segmentName(this.#segments[0].sequence));
     this.#segments = this.#segments.slice(1);
   }
 }

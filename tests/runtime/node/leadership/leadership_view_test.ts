@@ -27,7 +27,7 @@ class Parts {
   cluster = { local: { metadata: { sawCluster: false } }, versionsOf: (id: number) => this.versions.get(id) };
   connections = { areWatched: false, canEndLease: false, isListening: false };
   delays = { syncingMs: 0, unappliedMs: 0, isRestoring: false, isIdle: true };
-  disk = { isExcused: false };
+  disk = { isExcused: false, directory: { isLost: false } };
   engine = { node: follower(LED) as Node, step: (message: Message) => this.stepped.push(message), wake: () => {} };
   isLeaving = (_id: number): boolean => false;
   leaderWork = { measure: () => this.work, needsLease: false };
