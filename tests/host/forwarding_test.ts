@@ -73,7 +73,8 @@ Deno.test("forward: its messages keep their format, and a host without the optio
   const index = cluster.host(2).node.applied;
   const batches = cluster.sent.filter(({ type }) => type.includes("Batch")).sort((a, b) => a.type < b.type ? -1 : 1);
   const sender = Reflect.get(batches[0], "sender");
-  const [there, back] = [{ from: 2, to: 1, term, sender }, { from: 1, to: 2, term, sender }];
+  const header = { term, sender, storageIds: cluster.writes.at(-1)?.write.hardState.storageIds };
+  const [there, back] = [{ from: 2, to: 1, ...header }, { from: 1, to: 2, ...header }];
   assertEquals<unknown>(batches, [
     { type: "ProposeBatch", ...there, number: 1, commands: ['"a"'] },
     { type: "ProposeBatchResponse", ...back, number: 1, answer: index },
@@ -84,7 +85,7 @@ Deno.test("forward: its messages keep their format, and a host without the optio
   assertEquals(new Set(offering.map(({ type }) => type)), new Set(["Append", "Heartbeat"]));
 
   await using plain = await HostCluster.ledBy1();
-  for (const message of batches) assertEquals(plain.host(message.to).receive(message), true);
+  for (const { storageIds: _, ...message } of batches) assertEquals(plain.host(message.to).receive(message), true);
   await plain.clock.advance(500);
   assertEquals([plain.host(1).state, JSON.stringify(plain.sent).match(/forward|Batch/)], ["", null]);
 });

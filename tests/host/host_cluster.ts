@@ -29,6 +29,7 @@ export interface Envelope {
   readonly to: number;
   readonly term: number;
   readonly entries?: readonly unknown[];
+  readonly storageIds?: string;
 }
 
 export class HostCluster implements AsyncDisposable {
@@ -43,6 +44,12 @@ export class HostCluster implements AsyncDisposable {
   /** The delay of each copy of a message. Null delivers it from inside `send`. */
   delaysOf: (message: Envelope) => readonly (number | null)[] = () => [1];
   writeMs: (id: number) => number = () => 1;
+  /** What the network delivers of a message. */
+  carry: (message: Envelope) => Envelope = (message) => message;
+  /** What the storage of a node keeps of a write. */
+  keep: (write: HostWrite, id: number) => HostWrite = (write) => write;
+  /** Called when `receive` returns false. By default, that fails the test. */
+  onRefused: (message: Envelope) => void = (message) => void this.#errors.push(message);
   readonly #disks = new Map<number, HostStorage>();
   readonly #errors: unknown[] = [];
 
@@ -91,7 +98,7 @@ export class HostCluster implements AsyncDisposable {
           await new Promise<void>((resolve) => this.clock.after(this.writeMs(id), resolve));
           if (this.running.get(id) !== host) return;
           const fails = this.failingDisks.delete(id);
-          if (!fails || this.random.next() < 0.5) disk.write(JSON.parse(JSON.stringify(write)));
+          if (!fails || this.random.next() < 0.5) disk.write(JSON.parse(JSON.stringify(this.keep(write, id))));
           if (fails) throw DISK_ERROR;
           this.writes.push({ id, write });
         },
@@ -116,6 +123,17 @@ export class HostCluster implements AsyncDisposable {
     this.running.delete(id);
   }
 
+  /** Stops the node, and gives it an empty storage. Returns a function that stops it again, and gives it the old one back. */
+  wipe(id: number): () => void {
+    const disk = this.#disks.get(id) ?? memoryHostStorage();
+    this.crash(id);
+    this.#disks.delete(id);
+    return () => {
+      this.crash(id);
+      this.#disks.set(id, disk);
+    };
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.until(Promise.all([...this.running.values()].map((host) => host.close())));
     assertEquals(this.#errors, []);
@@ -125,7 +143,7 @@ export class HostCluster implements AsyncDisposable {
     this.sent.push(message);
     const arrive = (): void => {
       if (this.isolated.has(message.from) || this.isolated.has(message.to)) return;
-      if (this.running.get(message.to)?.receive(message) === false) this.#errors.push(message);
+      if (this.running.get(message.to)?.receive(this.carry(message)) === false) this.onRefused(message);
     };
     for (const ms of this.delaysOf(message)) {
       if (ms === null) arrive();

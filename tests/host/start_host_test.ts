@@ -55,7 +55,11 @@ Deno.test("startHost, rule 2: a vote, and its repetition, leave only after the w
   assertEquals(sent, []);
   write.resolve();
   await clock.advance(0);
-  assertEquals(sent, Array(2).fill({ type: "RequestVoteResponse", from: 1, to: 2, term: 1, granted: true }));
+  const { storageIds } = Object(sent[0]);
+  assertEquals(
+    sent,
+    Array(2).fill({ type: "RequestVoteResponse", from: 1, to: 2, term: 1, granted: true, storageIds }),
+  );
 });
 
 Deno.test("startHost, rule 3: a lost snapshot is repeated, but not while the peer writes it", async () => {

@@ -5,6 +5,9 @@
 // The checksum covers the bytes between its comma and the line break. Lines without one are valid too, because the
 // example of 0.12.0 and earlier writes them, and users have copied it. Those copies ignore the field.
 //
+// The field `storageIds` of the hard state grows with the cluster, so it is moved to the end of the line. torn_line.ts needs
+// the other fields near the ends.
+//
 // A write counts once all of its JSON is stored, which makes it atomic. A new file is one empty line, so that a file without
 // any line is known to be damaged.
 import { Buffer } from "node:buffer";
@@ -31,7 +34,7 @@ const DECODER = new TextDecoder("utf-8", { fatal: true });
 
 /** The line of a write, with its line break. */
 export function encodeLine(write: HostWrite): Bytes {
-  const json = JSON.stringify(write);
+  const json = JSON.stringify(withIdsLast(write));
   // The prefix replaces the opening brace of the JSON.
   const length = PREFIX_BYTES - 1 + Buffer.byteLength(json);
   if (length > MAX_LINE_BYTES) {
@@ -42,6 +45,16 @@ export function encodeLine(write: HostWrite): Bytes {
   line.write(BEFORE_DIGITS + checksumDigits(line, length) + AFTER_DIGITS, 0);
   line[length] = NEWLINE;
   return line;
+}
+
+function withIdsLast(write: HostWrite): object {
+  if (write.hardState?.storageIds === undefined) return write;
+  const { storageIds, ...hardState } = write.hardState;
+  return { ...write, hardState, storageIds };
+}
+
+function withIdsInHardState({ storageIds, ...write }: Readonly<Record<string, unknown>>): object {
+  return storageIds === undefined ? write : { ...write, hardState: { ...Object(write.hardState), storageIds } };
 }
 
 /** The length of the byte order mark that an editor has put before a line, or 0. */
@@ -64,7 +77,8 @@ export function decodeLine(line: Bytes): { readonly write: object } | { readonly
   if (!isObject(json)) return { problem: "is not a write" };
   const { [FIELD]: digits, ...write } = json;
   // Right digits without the field mean that the field's name is damaged. A line without a checksum has neither.
-  return (digits !== undefined) === hasRightChecksum(line) ? { write } : { problem: "has a wrong checksum" };
+  if ((digits !== undefined) !== hasRightChecksum(line)) return { problem: "has a wrong checksum" };
+  return { write: withIdsInHardState(write) };
 }
 
 function hasRightChecksum(line: Bytes): boolean {

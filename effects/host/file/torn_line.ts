@@ -20,8 +20,10 @@ const SECTOR_BYTES = 512;
 
 /** A line without a snapshot has these strings only among its first bytes. */
 const LINE_START = { fields: ['"hardState":', '"entries":'], maxBytes: 256 } as const;
-/** Such a line has these strings only among its last bytes. */
+/** Such a line has these strings only among its last bytes, which do not count the ids of storages. */
 const LINE_END = { fields: ['"entries":[]', '],"snapshot"'], maxBytes: 64 } as const;
+/** The ids of storages are the last field, if the line has them. */
+const IDS_FIELD = ',"storageIds":';
 /** Only a line with a snapshot has these strings. */
 const SNAPSHOT_FIELDS = ['"snapshot":{', '"configuration":'] as const;
 
@@ -70,8 +72,10 @@ function hasZeroedSectors(line: Buffer, offset: number): boolean {
 
 /** Whether the zeros seem to hide a line break. The line before that was acknowledged, because another one follows it. */
 function maySpanLines(line: Buffer): boolean {
-  const beforeEnd = line.subarray(0, -LINE_END.maxBytes);
-  return leadingWrite(line) !== null || line.includes(BEFORE_DIGITS, 1) ||
+  const idsAt = line.indexOf(IDS_FIELD);
+  const hasZerosAfterIds = idsAt >= 0 && line.includes(0, idsAt);
+  const beforeEnd = line.subarray(0, idsAt < 0 ? line.length : idsAt).subarray(0, -LINE_END.maxBytes);
+  return hasZerosAfterIds || leadingWrite(line) !== null || line.includes(BEFORE_DIGITS, 1) ||
     LINE_START.fields.some((field) => line.includes(field, LINE_START.maxBytes)) ||
     LINE_END.fields.some((field) => beforeEnd.includes(field));
 }

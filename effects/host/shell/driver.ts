@@ -13,6 +13,7 @@ import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
+import type { Identities, Identity } from "./identities.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "../../machine/replica.ts";
 import type { Settings, Warn } from "./settings.ts";
@@ -39,22 +40,30 @@ export class Driver {
   readonly results: Map<number, Result> = new Map();
   readonly #settings: Settings;
   readonly #network: Network;
+  readonly #identities: Identities;
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
   readonly #snapshots: Snapshots;
   readonly #catchUp: CatchUp;
   #wasMember: boolean;
 
-  constructor(node: Node, replica: Replica, settings: Settings, network: Network, warn: Warn) {
+  constructor(node: Node, replica: Replica, settings: Settings, network: Network, identities: Identities, warn: Warn) {
     this.node = node;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
+    this.#identities = identities;
     this.#wasMember = settings.voters.includes(node.id) || isMember(node);
     this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
     this.#catchUp = new CatchUp(network.parts);
     this.stalls = new Stalls(settings, network, warn);
-    this.writes = new WriteQueue(settings.storage, ownerOf(node.id, settings.voters), node, snapshotIndex(node));
+    this.writes = new WriteQueue(
+      settings.storage,
+      ownerOf(node.id, settings.voters),
+      identities,
+      node,
+      snapshotIndex(node),
+    );
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
     if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data);
@@ -73,10 +82,12 @@ export class Driver {
   }
 
   /** Like `give`, for a peer's message. */
-  receive(message: PeerMessage): Outbox {
+  receive(message: PeerMessage, identity: Identity): Outbox {
     this.#catchUp.received(message);
     this.stalls.heardFrom(this.node, message.from);
-    return this.give(message);
+    const outbox = this.give(message);
+    this.#identities.learn(this.node, message, identity);
+    return outbox;
   }
 
   /** Steps the node with `message`, and then with all reports that follow from it. Returns the first outbox. */
@@ -110,7 +121,7 @@ export class Driver {
     if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
     // Without the offset, hosts that have the same seed would split their votes in every election.
     this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
-    this.writes.storeCommit();
+    this.writes.storeChanges();
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);
   }
@@ -133,6 +144,7 @@ export class Driver {
   #step(message: Message): Outbox {
     const [node, outbox] = this.#settings.step(this.node, message);
     if (node.term !== this.node.term) this.#network.parts.cancel();
+    this.#identities.stepped(this.node, node);
     this.node = node;
     this.#wasMember ||= isMember(node);
     return outbox;
@@ -181,6 +193,7 @@ export class Driver {
 
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) return void this.#reports.push(message);
+    if (!this.#identities.isOwnStored) return this.writes.sendAfterWrite(message);
     if (!this.#catchUp.shouldSend(this.node, message)) return;
     this.stalls.sent(this.node, message);
     this.#network.send(message);

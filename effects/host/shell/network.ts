@@ -13,6 +13,7 @@ import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
 import { formatValue } from "../../base/options/format_value.ts";
 import { peerMessageFor } from "../codecs.ts";
+import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage } from "./shell_messages.ts";
@@ -25,27 +26,31 @@ const MAX_ERRORS = 1_000;
 
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
-  | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean }
+  | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean; readonly identity: Identity }
   /** A forwarded batch of requests, or the response to one. */
-  | { readonly type: "Batch"; readonly message: BatchMessage }
-  /** A part of a large message, or the response to one. */
+  | { readonly type: "Batch"; readonly message: BatchMessage; readonly identity: Identity }
+  /** A part of a large message, or the response to one. The identity is in the whole message. */
   | { readonly type: "Part"; readonly message: PartMessage };
 
 export class Network {
   /** The last error of `send`, which may explain a timeout. */
   sendFailure?: { readonly cause: unknown };
-  /** The last message that the reducer has refused. */
-  lastRefused?: PeerMessage;
+  /** The last message that was refused, by the reducer or because of its sender. */
+  lastRefused?: PeerMessage | BatchMessage;
   /** The last error of `send` for each peer, which may explain a stall. */
   readonly errors: Map<NodeId, unknown> = new Map();
   readonly parts: Parts;
   readonly #settings: Settings;
   readonly #codec: t.Type<PeerMessage, unknown>;
+  readonly #node: () => Node;
+  readonly #identities: Identities;
   readonly #warn: Warn;
   #isClosed = false;
   #hasWarned = false;
 
-  constructor(settings: Settings, node: () => Node, warn: Warn) {
+  constructor(settings: Settings, node: () => Node, identities: Identities, warn: Warn) {
+    this.#node = node;
+    this.#identities = identities;
     this.#warn = warn;
     this.#settings = settings;
     this.parts = new Parts(settings, node, (to, json) => this.#transmit(to, json));
@@ -69,7 +74,7 @@ export class Network {
     if (maxMessageBytes === Infinity) return false;
     if (message.type !== "Append" && message.type !== "ProposeBatch") return message.type === "InstallSnapshot";
     const payloads = message.type === "Append" ? message.entries.map(({ data }) => data) : message.commands;
-    return this.parts.hasTransfer(message.to) || maxBytesOf(payloads) > maxMessageBytes;
+    return this.parts.hasTransfer(message.to) || maxBytesOf(payloads) + MAX_IDENTITY_BYTES > maxMessageBytes;
   }
 
   /** The bytes of its JSON, for a warning. */
@@ -106,12 +111,20 @@ export class Network {
       if (E.isLeft(decoded)) return this.#drop(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
       const message = decoded.right;
       if (message.from === id) return this.#drop("Its sender has this node's id.");
-      if (!isShellMessage(message)) return { type: "Message", message, isOffer: OFFER.is(json) };
-      if (message.type !== "Part" && message.type !== "PartResponse") return { type: "Batch", message };
+      const identity = identityIn(Object(json));
+      if (!isShellMessage(message)) return { type: "Message", message, isOffer: OFFER.is(json), identity };
+      if (message.type !== "Part" && message.type !== "PartResponse") return { type: "Batch", message, identity };
       return message.type === "Part" && !isValidPart(message) ? this.#drop(ALTERED_PART) : { type: "Part", message };
     } catch {
       return this.#drop(PASS_JSON); // reading it has thrown
     }
+  }
+
+  /** Whether the message is between the storages that both ends know. */
+  admits(message: PeerMessage | BatchMessage, identity: Identity): boolean {
+    const isAdmitted = this.#identities.admits(this.#node(), message.from, identity);
+    if (!isAdmitted) this.lastRefused = message;
+    return isAdmitted;
   }
 
   /** The reducer refuses a message that no correct sender produces, and stays unchanged (rule 9). */
@@ -141,9 +154,10 @@ export class Network {
   }
 
   #encode(message: PeerMessage | BatchMessage): unknown {
-    if (isShellMessage(message)) return SHELL_MESSAGE.encode(message);
-    const json = this.#codec.encode(message);
-    return this.#settings.forward && isFromLeader(message) ? Object.assign(Object(json), { forward: true }) : json;
+    const identity = this.#identities.identityFor(this.#node(), message.to);
+    if (isShellMessage(message)) return Object.assign(Object(SHELL_MESSAGE.encode(message)), identity);
+    const json = Object.assign(Object(this.#codec.encode(message)), identity);
+    return this.#settings.forward && isFromLeader(message) ? Object.assign(json, { forward: true }) : json;
   }
 
   /** Only the first invalid message is reported, so that a sender cannot flood the output. */

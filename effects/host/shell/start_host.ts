@@ -4,7 +4,7 @@
 // - driver.ts steps the reducer, and carries out its effects with the parts in the next four items.
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
 // - network.ts encodes and decodes messages, and parts.ts carries the large ones.
-// - stalls.ts warns if messages have no effect.
+// - identities.ts recognizes the peers by their storages, and stalls.ts warns if messages have no effect.
 // - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
@@ -14,7 +14,7 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
-import { checkOwner, type HostStorage, ownerOf, recover } from "../storage/storage.ts";
+import { checkOwner, type HostStorage, ownerOf, recover, storageIdsIn } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
 import type { HostLeader, HostOptions, RunningHost, StartHostOptions } from "./api.ts";
 import type { HostMachine } from "../../machine/machine_types.ts";
@@ -84,8 +84,8 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     const warnOfCodec = (problem: string): void => warn(`will probably stop at its first snapshot. ${problem}`);
     const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warnOfCodec);
     stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
-    const started = recoverNode(settings, await storage.read());
-    const turns = new Turns(settings, replica, started, release);
+    const stored = await storage.read();
+    const turns = new Turns(settings, replica, recoverNode(settings, stored), storageIdsIn(stored), release);
     warn = turns.warn;
     for (const text of earlyWarnings) warn(text);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;

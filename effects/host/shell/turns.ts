@@ -4,8 +4,7 @@
 // so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
 // `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
 import { O } from "../../../core/fp_ts.ts";
-import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+import type { StorageIds } from "../../../core/host/storage_ids.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
@@ -15,6 +14,7 @@ import type { HostLeader } from "./api.ts";
 import { Driver } from "./driver.ts";
 import { ForwardingLeader } from "./forwarding/leader.ts";
 import { ForwardingSender } from "./forwarding/sender.ts";
+import { Identities } from "./identities.ts";
 import { isFromLeader, Network, type Received } from "./network.ts";
 import type { Replica } from "../../machine/replica.ts";
 import { Requests } from "./requests.ts";
@@ -51,11 +51,12 @@ export class Turns {
   #cancelTick: Cancel;
   #isRunning = true;
 
-  /** Starts from the result of the reducer's `start`. Calls `onClosed` once the storage is closed. */
-  constructor(settings: Settings, replica: Replica, [node, outbox]: Step, onClosed: () => void) {
+  /** Starts from the result of the reducer's `start`, and the ids in the storage. Calls `onClosed` once the storage is closed. */
+  constructor(settings: Settings, replica: Replica, [node, outbox]: Step, storedIds: StorageIds, onClosed: () => void) {
     this.#settings = settings;
-    this.#network = new Network(settings, () => this.driver.node, this.warn);
-    this.driver = new Driver(node, replica, settings, this.#network, this.warn);
+    const identities = new Identities(node, storedIds, this.warn);
+    this.#network = new Network(settings, () => this.driver.node, identities, this.warn);
+    this.driver = new Driver(node, replica, settings, this.#network, identities, this.warn);
     this.requests = new Requests(settings, {
       leader: () => this.leader,
       sendFailure: () => this.#network.sendFailure,
@@ -137,9 +138,9 @@ export class Turns {
         this.#watchWork();
         return this.forwarding?.sender.tick();
       case "Message":
-        return this.#handleMessage(input.message, input.isOffer);
+        return this.#handleMessage(input);
       case "Batch":
-        return this.#handleBatch(input.message);
+        return this.#handleBatch(input);
       case "Part":
         return this.#network.receivePart(input.message, (received) => this.#accept(received));
       case "Written":
@@ -155,16 +156,18 @@ export class Turns {
     if (limits !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limits.cluster}`));
   }
 
-  #handleMessage(message: PeerMessage, isOffer: boolean): void {
+  #handleMessage({ identity, isOffer, message }: Received & { readonly type: "Message" }): void {
+    if (!this.#network.admits(message, identity)) return;
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
     if (isFromLeader(message)) this.forwarding?.sender.hear(message, isOffer);
-    const [first] = this.driver.receive(message);
+    const [first] = this.driver.receive(message, identity);
     if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
   }
 
   /** A host that has restarted without the option may still receive batches, and ignores them. */
-  #handleBatch(message: BatchMessage): void {
+  #handleBatch({ identity, message }: Received & { readonly type: "Batch" }): void {
+    if (!this.#network.admits(message, identity)) return;
     switch (message.type) {
       case "ProposeBatch":
       case "ReadBatch":

@@ -2,18 +2,30 @@
 // write is in flight, and all that wait for it become the next one.
 import type { Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { encodeWrite, type HostStorage } from "../storage/storage.ts";
+import type { Identities } from "./identities.ts";
 import type { Warn } from "./settings.ts";
 
 const MAX_WAITING_BYTES = 64 * 2 ** 20;
 /** The memory that a waiting write takes besides its entries. */
 const BYTES_PER_WRITE = 1_000;
 
+const HARD_STATE_ONLY: Persist = {
+  type: "Persist",
+  hardState: O.none,
+  snapshot: O.none,
+  entries: [],
+  sync: true,
+  then: [],
+};
+
 export class WriteQueue {
   readonly #storage: HostStorage;
   readonly #owner: string;
+  readonly #identities: Pick<Identities, "text" | "isOwnStored">;
   #waiting: Persist[] = [];
   #waitingBytes = 0;
   #inFlight: Promise<unknown> | null = null;
@@ -21,7 +33,9 @@ export class WriteQueue {
   #hardState: HardState;
   /** The hard state of the latest write. */
   #stored: HardState;
-  /** Whether the latest write has nothing new but the commit index, which a restarted node can learn again. */
+  /** The ids of storages in the latest write. */
+  #storedIds: string;
+  /** Whether the latest write has nothing new but the commit index and those ids, which a restarted node can learn again. */
   #hasOnlyCommit = false;
   #isClosing = false;
   /** Whether a write has failed before `close`, and so has stopped the host. */
@@ -29,9 +43,17 @@ export class WriteQueue {
   /** The index of the last snapshot that is durable. */
   storedSnapshot: number;
 
-  constructor(storage: HostStorage, owner: string, { commit, term, vote }: HardState, storedSnapshot: number) {
+  constructor(
+    storage: HostStorage,
+    owner: string,
+    identities: Pick<Identities, "text" | "isOwnStored">,
+    { commit, term, vote }: HardState,
+    storedSnapshot: number,
+  ) {
     this.#storage = storage;
     this.#owner = owner;
+    this.#identities = identities;
+    this.#storedIds = identities.text;
     this.#hardState = this.#stored = { term, vote, commit };
     this.storedSnapshot = storedSnapshot;
   }
@@ -51,10 +73,15 @@ export class WriteQueue {
     if (O.isSome(persist.hardState)) this.#hardState = persist.hardState.value;
   }
 
-  /** A new commit index normally waits for the next write. This requests one, so that an idle node stores it too. */
-  storeCommit(): void {
-    if (this.#stored.commit === this.#hardState.commit) return;
-    this.add({ type: "Persist", hardState: O.none, snapshot: O.none, entries: [], sync: true, then: [] });
+  /** A new commit index or storage id normally waits for the next write. This requests one, so that an idle node stores it. */
+  storeChanges(): void {
+    const isStored = this.#stored.commit === this.#hardState.commit && this.#storedIds === this.#identities.text;
+    if (!isStored) this.add(HARD_STATE_ONLY);
+  }
+
+  /** Holds a message back until the hard state has been written. */
+  sendAfterWrite(message: PeerMessage): void {
+    this.add({ ...HARD_STATE_ONLY, sync: !this.isWriting, then: [message] });
   }
 
   /** Starts the next write, unless one is in flight. `deliver` gets the messages that have waited for it. */
@@ -79,7 +106,7 @@ export class WriteQueue {
     this.#isClosing = true;
     try {
       await this.#inFlight;
-      this.storeCommit();
+      this.storeChanges();
       const rest = this.#takeWaiting();
       if (rest.sync) await this.#write(rest);
     } catch (error) {
@@ -99,13 +126,15 @@ export class WriteQueue {
   async #write(persist: Persist): Promise<void> {
     const { term, vote } = this.#stored;
     this.#stored = this.#hardState;
+    this.#storedIds = this.#identities.text;
     this.#hasOnlyCommit = persist.entries.length === 0 && O.isNone(persist.snapshot) && this.#stored.term === term &&
       O.toNullable(this.#stored.vote) === O.toNullable(vote);
     try {
-      await this.#storage.write(encodeWrite(persist, this.#owner));
+      await this.#storage.write(encodeWrite(persist, this.#owner, this.#storedIds));
     } catch (cause) {
       throw new Error(`A write to the storage failed: ${cause}`, { cause });
     }
+    this.#identities.isOwnStored = true;
     if (O.isSome(persist.snapshot)) this.storedSnapshot = persist.snapshot.value.index;
   }
 }

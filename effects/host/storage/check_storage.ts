@@ -7,6 +7,7 @@ import { partsOf } from "../../base/parts_of.ts";
 import { randomName, seededRandom, systemRandom } from "../../base/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
 import { definedOptions, refuse } from "../../machine/validate.ts";
+import { formatIds } from "./id_list.ts";
 import {
   type Action,
   basicSequences,
@@ -28,6 +29,7 @@ const MAX_REPORTED_STEPS = ACTIONS_PER_SEQUENCE + 2;
 const STEPS_AROUND_OMISSION = 5;
 const MAX_QUOTED_CHARS = 160;
 const OWNER = ownerOf(1, FIRST_VOTERS);
+const STORAGE_IDS = formatIds(new Map(FIRST_VOTERS.map((id) => [id, String(id).padStart(12, "0")])));
 
 interface Failure {
   /** The operations up to the one that failed. */
@@ -142,7 +144,7 @@ async function perform(
       if (problem !== null) break;
       done.push(operation);
       if (operation === "reopen") problem = await reopen();
-      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, OWNER)));
+      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, OWNER, STORAGE_IDS)));
     }
     await close();
     return problem === null ? null : { operations: done, problem };
@@ -260,9 +262,9 @@ function describeWrite({ entries, hardState, snapshot }: HostWrite): string {
   return [describeHardState(hardState), ...snapshots, describeEntries(entries)].join(", ");
 }
 
-/** A node does not need the owner, which the storage of a handwritten host cannot keep. */
+/** A node does not need the owner or the ids of storages, which the storage of a handwritten host cannot keep. */
 function describeHardState(hardState: HostWrite["hardState"] | null): string {
-  return hardState === null ? "no hard state" : quote({ ...hardState, owner: undefined });
+  return hardState === null ? "no hard state" : quote({ ...hardState, owner: undefined, storageIds: undefined });
 }
 
 /** For example, "entries 1 to 3 of term 1, entry 4 of term 2". */

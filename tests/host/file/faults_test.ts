@@ -355,3 +355,27 @@ Deno.test("a snapshot that cannot replace the file names the remedy", async () =
   tight.fail("rename");
   await assertRejects(async () => await storage.write(writes[1]), DiskError, "mount its directory");
 });
+
+Deno.test("with the ids of seven members, a torn write is dropped, and zeros over a line break are refused", async () => {
+  using _ = captureWarnings();
+  const storageIds = [1, 2, 3, 4, 5, 6, 7].map((id) => `${1_000_000 + id}:0123456789a${id}`).join();
+  const withIds = (write: HostWrite): HostWrite => ({ ...write, hardState: { ...write.hardState, storageIds } });
+  const hardStatesIn = async (bytes: Uint8Array): Promise<unknown[]> =>
+    (await readFrom(diskWith(bytes))).map((write) => Object(write).hardState);
+  for (let padding = 0; padding < 512; padding += times(1, 29)) {
+    const first = withIds(append(1, "x".repeat(1_024 + padding)));
+    const start = (await fileOf([first])).length;
+    for (const last of [vote(2), append(2, "x".repeat(1_500))].map(withIds)) {
+      const bytes = await fileOf([first, last]);
+      assertEquals(await hardStatesIn(bytes), [first.hardState, last.hardState]);
+      for (let sector = start - start % 512; sector + 512 < bytes.length; sector += 512) {
+        const torn = bytes.slice().fill(0, Math.max(sector, start), sector + 512);
+        assertEquals(await hardStatesIn(torn), [first.hardState], `${padding}, ${sector}`);
+      }
+      // The zeros begin among the ids of the first line.
+      const sector = start - start % 512;
+      if (start % 512 === 0 || start % 512 > storageIds.length || sector + 512 >= bytes.length) continue;
+      await assertRejects(() => readFrom(diskWith(bytes.slice().fill(0, sector, sector + 512))), Error, "is damaged");
+    }
+  }
+});

@@ -9,7 +9,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
 import { shuffled } from "../numbered/numbered_runs.ts";
 import { type Claims, claimsAbout, sourcesOf } from "./claims.ts";
-import { type HostsOptions, type Packet, RecordedHosts } from "./recorded_hosts.ts";
+import { type HostsOptions, type Packet, RecordedHosts, withoutStorageIds } from "./recorded_hosts.ts";
 
 /** The seed selects one recorder, a recorder for each process in one file, or a file for each node. */
 const hasFilePerNode = (seed: number): boolean => seed % 3 === 2;
@@ -109,7 +109,7 @@ export async function plantSecondCluster(seed: number): Promise<string> {
     await other.start();
     await other.work(15);
     other.network = (packet) => {
-      hosts.hosts.get(packet.to)?.receive(packet);
+      hosts.hosts.get(packet.to)?.receive(withoutStorageIds(packet));
       return packet;
     };
     await other.work(1);

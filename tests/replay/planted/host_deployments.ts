@@ -6,7 +6,7 @@ import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { TEXT_MACHINE } from "../../host/host_cluster.ts";
 import { claimsOf, followerOf, record, timelineOf } from "./causes.ts";
 import { type Claims, claimsAbout, namesOf, neverArrived } from "./claims.ts";
-import { type HostsOptions, type Line, RecordedHosts } from "./recorded_hosts.ts";
+import { type HostsOptions, type Line, RecordedHosts, withoutStorageIds } from "./recorded_hosts.ts";
 
 const TIMED = { hasTimes: true };
 const LIMIT = 2_000;
@@ -202,7 +202,10 @@ export async function plantEmptyTwin(seed: number): Promise<string> {
     const id = followerOf(hosts);
     const twin = new RecordedHosts({ ...TIMED, seed: seed + 1_000, clock: hosts.clock, lines: twinLines });
     await twin.start([id]);
-    hosts.network = (packet) => (packet.type === "Heartbeat" && twin.hosts.get(packet.to)?.receive(packet), packet);
+    hosts.network = (packet) => {
+      if (packet.type === "Heartbeat") twin.hosts.get(packet.to)?.receive(withoutStorageIds(packet));
+      return packet;
+    };
     await hosts.work(5);
     await twin.stop();
   }, TIMED);

@@ -15,6 +15,12 @@ export interface Packet {
   readonly index?: number;
   readonly entries?: readonly { readonly data?: string }[];
   readonly text?: string;
+  readonly storageIds?: string;
+}
+
+/** As from a network that strips this field. A host then cannot tell a stranger from its peer. */
+export function withoutStorageIds({ storageIds: _, ...packet }: Packet): Packet {
+  return packet;
 }
 
 export interface Line {

@@ -11,6 +11,38 @@ export function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant
 
 export const HOST: readonly Mutant[] = [
   {
+    name: "host-follower-knows-only-its-leader",
+    description: "A follower does not take the ids of the other members from its leader.",
+    file: "core/host/storage_ids.ts",
+    find: "(isFromLeader || (id === message.from && isPromise(message)))",
+    replace: "id === message.from && (isFromLeader || isPromise(message))",
+    ...caughtBy("storage ids: a member with an empty storage is ignored", "storage_ids_test.ts"),
+  },
+  {
+    name: "host-remembers-a-removed-member",
+    description: "A member that is added again with a new storage is ignored.",
+    file: "core/host/storage_ids.ts",
+    find: "!(isRestored || isRemoved(id))",
+    replace: "!isRestored",
+    ...caughtBy("storage ids: a member may be added again", "storage_ids_test.ts"),
+  },
+  {
+    name: "host-keeps-ids-across-a-snapshot",
+    description: "A host keeps the id of a member whose removal a snapshot has hidden.",
+    file: "core/host/storage_ids.ts",
+    find: "!(isRestored || isRemoved(id))",
+    replace: "!isRemoved(id)",
+    ...caughtBy("storage ids: a snapshot may hide both changes", "storage_ids_test.ts"),
+  },
+  {
+    name: "host-never-renews-its-id",
+    description: "A host whose storage drops the ids is ignored after a restart.",
+    file: "core/host/storage_ids.ts",
+    find: "isRenewed: term > 0 && !stored.has(id)",
+    replace: "isRenewed: false",
+    ...caughtBy("storage ids: healthy hosts ignore no message", "storage_ids_test.ts"),
+  },
+  {
     name: "host-steps-inside-send",
     description: "A message that arrives inside `send` is stepped before the outbox is carried out.",
     file: "effects/host/shell/turns.ts",
