@@ -67,6 +67,7 @@ import "../host/pure_host_test.ts";
 import "../host/rerun_test.ts";
 import "../host/stalls_test.ts";
 import "../host/start_host_test.ts";
+import "../host/storage_ids_test.ts";
 import "../host/user_values_test.ts";
 import "../host/write_queue_test.ts";
 import "../installing/jsr_test.ts";
