@@ -119,7 +119,7 @@
  * | choosing a successor | `succession.ts` |
  * | elections during a membership change | `commit_notice.ts` |
  *
- * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts`, `bytes.ts` and `reads_as_off.ts` are helpers. `fp_ts.ts`
+ * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts` and `bytes.ts` are helpers. `fp_ts.ts`
  * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
  *
  * `etcd_quirks.ts` lets old recordings replay, and `root_exports.ts` lists the names for the root entry point. The
@@ -139,7 +139,14 @@ export { leaseMs } from "./lease.ts";
 export * from "./log.ts";
 export * from "./message.ts";
 export * from "./node.ts";
-export * from "./options.ts";
+export {
+  DEFAULT_OPTIONS,
+  NODE_OPTIONS,
+  type Options,
+  options,
+  type OptionsError,
+  type ReadOnlyOption,
+} from "./options.ts";
 export * from "./outbox.ts";
 export * from "./progress.ts";
 export * from "./quorum.ts";

@@ -1,7 +1,14 @@
 // The reducer's options, their defaults and their validation.
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "./fp_ts.ts";
-import { readsAsOff } from "./reads_as_off.ts";
+import {
+  BOOLEAN,
+  findInvalidOption,
+  oneOf,
+  type OptionTable,
+  type OptionType,
+  POSITIVE_INTEGER,
+} from "./arguments/option_check.ts";
 
 /**
  * How a leader confirms its leadership before a read (thesis §6.4). `safe` waits for a quorum of heartbeat responses.
@@ -90,7 +97,7 @@ export interface OptionsError {
   /** The name of the error. */
   readonly type: "OptionsError";
   /** The name of the invalid option. */
-  readonly option: keyof Options;
+  readonly option: string;
   /** The requirement and the given value. */
   readonly message: string;
 }
@@ -146,7 +153,10 @@ export const NODE_OPTIONS: Required<Options> = /* @__PURE__ */ withDefaults({
 
 /** A bundler can drop an unused call, but not an unused spread. */
 function withDefaults(settings: Partial<Options>): Required<Options> {
-  return { ...DEFAULT_OPTIONS, ...settings };
+  const given = [...Object.keys(DEFAULT_OPTIONS), ...Object.keys(settings)].map((
+    name,
+  ) => [name, Reflect.get(settings, name)]);
+  return { ...DEFAULT_OPTIONS, ...Object.fromEntries(given.filter(([, value]) => value !== undefined)) };
 }
 
 /**
@@ -164,20 +174,13 @@ function withDefaults(settings: Partial<Options>): Required<Options> {
  * @category Reducer
  */
 export function options(settings: Partial<Options> = {}): Either<OptionsError, Options> {
-  const all: Options = withDefaults({
-    ...settings,
-    ...readsAsOff(settings?.disableConfChangeValidation) && { disableConfChangeValidation: false },
-  });
+  const refused = findInvalidOption(settings, OPTIONS_AND_MARKS);
+  if (refused !== null) return E.left({ type: "OptionsError", ...refused });
+  const all = withDefaults(settings);
   const invalid = (option: keyof Options, requirement: string): Either<OptionsError, Options> =>
-    E.left({ type: "OptionsError", option, message: `${option} must be ${requirement}, got ${String(all[option])}` });
-  for (const option of ["heartbeatTick", "electionTick", "maxInflightMsgs"] as const) {
-    if (!isCount(all[option])) return invalid(option, "a positive integer");
-  }
+    E.left({ type: "OptionsError", option, message: `\`${option}\` must be ${requirement}, got ${all[option]}.` });
   if (all.electionTick <= all.heartbeatTick) {
     return invalid("electionTick", `greater than heartbeatTick (${all.heartbeatTick})`);
-  }
-  for (const option of ["maxSizePerMsg", "maxInflightBytes", "maxUncommittedSize"] as const) {
-    if (!isSize(all[option])) return invalid(option, "a non-negative integer or Infinity");
   }
   if (all.maxInflightBytes < all.maxSizePerMsg) {
     return invalid("maxInflightBytes", `at least maxSizePerMsg (${all.maxSizePerMsg})`);
@@ -185,14 +188,41 @@ export function options(settings: Partial<Options> = {}): Either<OptionsError, O
   if (all.readOnlyOption === "leaseBased" && !all.checkQuorum) {
     return invalid("readOnlyOption", "safe unless checkQuorum is enabled");
   }
-  const { promiseMs = 0 } = all;
-  return Number.isFinite(promiseMs) && promiseMs >= 0 ? E.right(all) : invalid("promiseMs", "a non-negative number");
+  return E.right(all);
 }
 
-function isCount(n: number): boolean {
-  return Number.isSafeInteger(n) && n > 0;
-}
+const SIZE: OptionType = {
+  name: "a non-negative integer or Infinity",
+  is: (size) => size === Infinity || (Number.isSafeInteger(size) && Number(size) >= 0),
+};
 
-function isSize(n: number): boolean {
-  return n === Infinity || (Number.isSafeInteger(n) && n >= 0);
+export const OPTION_TYPES: OptionTable<Options> = {
+  electionTick: POSITIVE_INTEGER,
+  heartbeatTick: POSITIVE_INTEGER,
+  maxSizePerMsg: SIZE,
+  maxInflightMsgs: POSITIVE_INTEGER,
+  maxInflightBytes: SIZE,
+  maxUncommittedSize: SIZE,
+  checkQuorum: BOOLEAN,
+  preVote: BOOLEAN,
+  readOnlyOption: /* @__PURE__ */ oneOf("safe", "leaseBased"),
+  disableProposalForwarding: BOOLEAN,
+  disableConfChangeValidation: BOOLEAN,
+  stepDownOnRemoval: BOOLEAN,
+  nominateSuccessor: BOOLEAN,
+  promiseMs: { name: "a non-negative number", is: (ms) => Number.isFinite(ms) && Number(ms) >= 0 },
+  wholeTicks: BOOLEAN,
+  retrySplitVote: BOOLEAN,
+  retryTimeoutNow: BOOLEAN,
+  autoTransfer: BOOLEAN,
+  exchangeCommit: BOOLEAN,
+  stallProbation: BOOLEAN,
+};
+
+/** The state of a replayed node may carry the marks of `etcd_quirks.ts`. */
+const OPTIONS_AND_MARKS: OptionTable = { ...OPTION_TYPES, etcdStalls: BOOLEAN, etcdTrust: BOOLEAN };
+
+/** `options` for a stored state. It skips unknown fields, because a later release may have written them. */
+export function storedOptions(stored: Partial<Options>): Either<OptionsError, Options> {
+  return options(Object.fromEntries(Object.entries(stored).filter(([name]) => Object.hasOwn(OPTIONS_AND_MARKS, name))));
 }

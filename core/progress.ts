@@ -239,19 +239,6 @@ export function resumed(progress: Progress): Progress {
   return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;
 }
 
-/**
- * Returns another peer's progress object if it equals the one at `position`, otherwise that one.
- *
- * @deprecated The reducer no longer shares progress objects between peers.
- *
- * @ignore
- */
-export function sharedProgress(all: readonly Progress[], position: number): Progress {
-  const progress = all[position];
-  for (let i = 0; i < all.length; i++) if (i !== position && isSameProgress(all[i], progress)) return all[i];
-  return progress;
-}
-
 // Windows are compared by identity, because non-empty windows are rarely equal.
 function isSameProgress(a: Progress, b: Progress): boolean {
   return a.match === b.match && a.next === b.next && a.sentCommit === b.sentCommit &&

@@ -161,7 +161,6 @@ export {
   /** @ignore */ sentAppend,
   /** @ignore */ sentCommit,
   /** @ignore */ type Settings,
-  /** @ignore */ sharedProgress,
   /** @ignore */ type Snapshot,
   /** @ignore */ type SnapshotAvailable,
   /** @ignore */ type SnapshotProgress,

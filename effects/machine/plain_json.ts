@@ -1,7 +1,7 @@
 // The codec of a machine that has none of its own.
 import { E } from "../../core/fp_ts.ts";
 import type { Codec } from "./state_machine.ts";
-import { formatValue } from "../base/options/format_value.ts";
+import { formatValue } from "../../core/arguments/format_value.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();

@@ -1,7 +1,7 @@
 // Checks the arguments of `startHost`, its requests and `checkStorage`, for callers without type checking.
 import type { NodeId } from "../../core/entry.ts";
 import { isObject } from "../json/struct.ts";
-import { formatValue } from "../base/options/format_value.ts";
+import { formatValue } from "../../core/arguments/format_value.ts";
 import { hasMethod } from "../base/options/guards.ts";
 
 /** The options that have a value. An unknown one is refused, because it is misspelled or could collide with a later one. */

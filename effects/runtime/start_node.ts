@@ -17,7 +17,6 @@ import { countingLogger } from "../base/logging/recurring.ts";
 import { errorLogger } from "../base/logging/writers.ts";
 import { adapterHooksOf } from "../machine/adapter_hooks.ts";
 import { containObservers } from "./node/contract/observers.ts";
-import { adaptClock, adaptMachine, adaptOpenStorage, adaptOpenTransport } from "./node/contract/later_members.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { orThrow, reasonOf } from "../base/problem.ts";
 import { type Random, randomName } from "../base/random/random.ts";
@@ -54,18 +53,15 @@ import {
   checkSettings,
   type CompleteSettings,
   completeSettings,
-  type LeaseOptions,
-  missingSetting,
   type NodeSettings,
   reducerOptions,
-  type ReplayOptions,
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "../machine/state_machine.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
 import { isStateOutdated } from "./storage/outdated_state.ts";
-import { decodeNodeOptions, NODE_SETTINGS, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
+import { decodeNodeOptions, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
 import { whyStrictReplayIsRefused } from "./node/replica/marks.ts";
 
 /**
@@ -101,9 +97,9 @@ import { whyStrictReplayIsRefused } from "./node/replica/marks.ts";
  * @category Running a node
  */
 export function startNode<Command, Reply, Query, Answer>(
-  settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions & ReplayOptions,
+  settings: NodeSettings<Command, Reply, Query, Answer>,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
-  return startNodeHandle(settings, { hasProgramQuery: true, hasReplayOptions: true });
+  return startNodeHandle(settings, { hasProgramQuery: true });
 }
 
 /** What the layers of this package know about a node, besides its settings. */
@@ -114,8 +110,6 @@ export interface InternalSettings {
   readonly entry?: Partial<Config>;
   /** Whether `query` is a program's code, which needs the async context of its `read`. Keeping that takes time. */
   readonly hasProgramQuery?: boolean;
-  /** Whether the settings include `ReplayOptions`. */
-  readonly hasReplayOptions?: boolean;
   /** Whether a worker of `startJob` takes its directory over. See `takeOverAlone`. */
   readonly isTakeover?: boolean;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
@@ -129,10 +123,7 @@ export function startNodeHandle<Command, Reply, Query, Answer>(
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   // An async function would add turns, in which the node runs on before its program can listen.
   try {
-    const missing = missingSetting(given);
-    if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
-    const table = internal.hasReplayOptions ? START_NODE_OPTIONS : NODE_SETTINGS;
-    return startDecodedNode(decodeNodeOptions(given, table), internal);
+    return startDecodedNode(decodeNodeOptions(given, START_NODE_OPTIONS), internal);
   } catch (error) {
     return Promise.reject(error);
   }
@@ -140,19 +131,13 @@ export function startNodeHandle<Command, Reply, Query, Answer>(
 
 /** Starts a node whose entry point has decoded its options. */
 export async function startDecodedNode<Command, Reply, Query, Answer>(
-  settings: NodeSettings<Command, Reply, Query, Answer> & ReplayOptions,
+  settings: NodeSettings<Command, Reply, Query, Answer>,
   internal: InternalSettings,
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
   const logger = countingLogger(settings.logger ?? errorLogger, settings.clock ?? systemClock);
-  const adapted = {
-    stateMachine: adaptMachine(settings.stateMachine),
-    clock: settings.clock && adaptClock(settings.clock),
-    logger,
-    ...containObservers({ ...settings, ...monitor?.settings }, logger),
-  };
-  const strictReplay = internal.hasReplayOptions === true && settings.strictReplay === true;
-  const complete = completeSettings({ ...settings, ...monitor?.settings, ...adapted }, strictReplay);
+  const monitored = { ...settings, ...monitor?.settings };
+  const complete = completeSettings({ ...monitored, logger, ...containObservers(monitored, logger) });
   const options = orThrow(pipe(
     checkSettings(complete),
     E.flatMap(() => {
@@ -200,7 +185,6 @@ function openStorage(
 ): TaskEither<StartFailure, OpenStorage> {
   return pipe(
     () => storage.open(repairOptions(stateMachine.durability)),
-    TE.map(adaptOpenStorage),
     TE.mapLeft((error) => {
       // The state machine may have renamed files, and a node that does not start logs no notices.
       const message = [...stateMachine.durability?.notices ?? [], error.message].join(" ");
@@ -305,10 +289,6 @@ function checkVersions(
   stored: NodeMetadata,
   { appVersion, stateMachine }: { readonly appVersion: number; readonly stateMachine: object },
 ): Either<StartFailure, void> {
-  if (!Number.isSafeInteger(appVersion) || appVersion < 0) {
-    const message = `Cannot start: \`appVersion\` must be a non-negative integer, got ${JSON.stringify(appVersion)}.`;
-    return E.left(new StartFailure({ type: "Settings", message }));
-  }
   if (stored.version <= SUPPORTED_VERSION && stored.appVersion <= appVersion) return E.right(undefined);
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
@@ -410,7 +390,7 @@ function run<Command, Reply, Query, Answer>(
       ({ message }) => E.left(new StartFailure({ type: "Transport", message })),
       (open) => {
         notifyStart(settings.stateMachine.durability, "succeeded");
-        running.run(adaptOpenTransport(open), outbox);
+        running.run(open, outbox);
         return E.right(running);
       },
     ),

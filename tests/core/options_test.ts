@@ -63,7 +63,7 @@ describe("options()", () => {
     assertEquals(E.isLeft(result) && result.left, {
       type: "OptionsError",
       option: "electionTick",
-      message: "electionTick must be a positive integer, got 0",
+      message: "`electionTick` must be a positive integer, got 0.",
     });
   });
 });

@@ -3,13 +3,9 @@ import { assertEquals } from "@std/assert";
 import { ABORT_GRACE_MS } from "../../core/leadership/claim.ts";
 import { memoryHostStorage } from "../../effects/host/mod.ts";
 import { REQUIREMENTS, settingsOf } from "../../effects/host/shell/settings.ts";
-import { jobSettings } from "../../effects/runtime/jobs/start_job_options.ts";
-import {
-  MEMBER_OPTIONS,
-  NODE_SETTINGS,
-  START_JOB_OPTIONS,
-  START_NODE_OPTIONS,
-} from "../../effects/runtime/node/contract/option_table.ts";
+import { jobSettings, START_JOB_OPTIONS } from "../../effects/runtime/jobs/start_job_options.ts";
+import { NODE_DEFAULTS, START_NODE_OPTIONS } from "../../effects/runtime/node/contract/option_table.ts";
+import { MEMBER_OPTIONS } from "../../effects/runtime/replicate/member_options.ts";
 import { completeSettings } from "../../effects/runtime/node/contract/settings.ts";
 import { ENTRIES_PER_SNAPSHOT } from "../../effects/runtime/replicate/store_machine.ts";
 import { timeoutsOf } from "../../effects/runtime/replicate/store_request.ts";
@@ -58,8 +54,7 @@ test("the reference has the options of startHost", () => {
 
 test("the reference has the options of startNode", () => {
   const table = tableOf("node-options.md");
-  const formerNames = Object.values(NODE_SETTINGS).flatMap((row) => "formerName" in row ? [row.formerName] : []);
-  assertEquals(namesIn(table), Object.keys(START_NODE_OPTIONS).filter((name) => !formerNames.includes(name)).sort());
+  assertEquals(namesIn(table), Object.keys(START_NODE_OPTIONS).sort());
   const settings = completeSettings({ memoryBytes: Infinity } as never);
   const sessions = {
     ...SESSION_LIMITS,
@@ -72,12 +67,12 @@ test("the reference has the options of startNode", () => {
 test("the reference has the options that replicate adds to those of a node", () => {
   const table = tableOf("replicate.md");
   const known = [...Object.keys(MEMBER_OPTIONS), "migrate"];
-  assertEquals(known.filter((name) => !(name in NODE_SETTINGS) && !table.has(name)), []);
+  assertEquals(known.filter((name) => !(name in START_NODE_OPTIONS) && !table.has(name)), []);
   assertEquals(namesIn(table).filter((name) => !known.includes(name)), []);
   // The code has no table of its flags' defaults, so only the numbers are compared.
   const numbers = new Map([...table].filter(([, stated]) => /^\d/.test(stated)));
   const defaults = {
-    appVersion: NODE_SETTINGS.appVersion.default,
+    appVersion: NODE_DEFAULTS.appVersion,
     compaction: { entries: ENTRIES_PER_SNAPSHOT },
     jobGraceMs: ABORT_GRACE_MS,
     requestTimeoutMs: timeoutsOf({}).timeoutMs,

@@ -34,8 +34,8 @@ const BASE_LAYERS = [
   "words.ts",
   "clock/",
   "random/",
-  "logging/",
   "options/",
+  "logging/",
   "platform/",
   "input/",
   "disk/",
@@ -43,7 +43,6 @@ const BASE_LAYERS = [
 
 /** The same rule inside `effects/runtime/`. */
 const RUNTIME_LAYERS = [
-  "own_fields.ts",
   "telemetry/",
   "session/",
   "storage/",

@@ -2,17 +2,9 @@
 import "../compat/compose_test.ts";
 import "../compat/features/forwarded_requests_test.ts";
 import "../compat/features/two_releases_test.ts";
-import "../compat/former_names_test.ts";
-import "../compat/inherited_options_test.ts";
-import "../compat/names_test.ts";
-import "../compat/own_fields_test.ts";
-import "../compat/program_habits_test.ts";
-import "../compat/programs_test.ts";
 import "../compat/replay_inputs_test.ts";
-import "../compat/results_test.ts";
 import "../compat/stored_host_test.ts";
 import "../compat/stored_joined_logs_test.ts";
 import "../compat/stored_kv_test.ts";
 import "../compat/stored_library_test.ts";
 import "../compat/stored_notes_test.ts";
-import "../compat/types_test.ts";

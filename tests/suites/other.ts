@@ -14,7 +14,7 @@ import "../base/logging/contain_test.ts";
 import "../base/logging/loggers_test.ts";
 import "../base/logging/long_errors_test.ts";
 import "../base/logging/repeats_test.ts";
-import "../base/options/strings_test.ts";
+import "../base/options/entrances_test.ts";
 import "../base/platform/cgroup_test.ts";
 import "../base/platform/platform_test.ts";
 import "../base/problem_test.ts";

@@ -107,6 +107,7 @@ import "../runtime/replicate/one_cluster_test.ts";
 import "../runtime/replicate/other_port_test.ts";
 import "../runtime/replicate/proxy_reset_test.ts";
 import "../runtime/replicate/replicate_test.ts";
+import "../runtime/replicate/restart_test.ts";
 import "../runtime/replicate/run_on_leader_test.ts";
 import "../runtime/replicate/signals_test.ts";
 import "../runtime/replicate/starting_over_test.ts";

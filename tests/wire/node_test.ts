@@ -149,7 +149,7 @@ Deno.test("Options round-trip", async (t) => {
 
   await t.step("and are rejected if invalid", () => {
     const wrong = encode({ ...DEFAULT_OPTIONS, maxSizePerMsg: NaN }, writeOptions);
-    assertMatch(assertRefused(wrong, readOptions), /maxSizePerMsg must be/);
+    assertMatch(assertRefused(wrong, readOptions), /`maxSizePerMsg` must be/);
   });
 });
 

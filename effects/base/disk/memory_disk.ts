@@ -5,6 +5,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
+import { FUNCTION, NON_NEGATIVE } from "../options/types.ts";
 import type { Random } from "../random/random.ts";
 import { type Disk, DiskError, type DiskFile, type DiskSpace } from "./disk.ts";
 
@@ -37,6 +39,12 @@ export interface MemoryDiskOptions {
   readonly onSync?: (path: string) => Promise<void>;
 }
 
+const OPTION_TABLE: OptionTable<MemoryDiskOptions> = {
+  capacity: NON_NEGATIVE,
+  onOperation: FUNCTION,
+  onSync: FUNCTION,
+};
+
 /** An in-memory disk with fault injection. */
 export interface MemoryDisk extends Disk {
   /** Returns a copy of the disk as a power failure could leave it, with all files closed and unlocked. */
@@ -57,7 +65,7 @@ export interface MemoryDisk extends Disk {
  * @category Testing
  */
 export function memoryDisk(options: MemoryDiskOptions = {}): MemoryDisk {
-  return wrappable(new Memory(new MemoryNames(), options));
+  return wrappable(new Memory(new MemoryNames(), decodeOrThrow(options, OPTION_TABLE)));
 }
 
 /** Exposes the methods as own properties, so that tests can spread the disk and override one. */

@@ -1,5 +1,7 @@
 // The loggers that write lines: text for people, and JSON Lines for programs.
-import { isLogged, type LogFields, type Logger, type LogLevel } from "./logger.ts";
+import { decodeOrThrow, type OptionTable } from "../options/decode.ts";
+import { BOOLEAN, FUNCTION, oneOf } from "../options/types.ts";
+import { isLogged, LOG_LEVELS, type LogFields, type Logger, type LogLevel } from "./logger.ts";
 
 /** Writes one line. The line has no trailing newline. */
 export type WriteLine = (line: string) => void;
@@ -27,6 +29,9 @@ export interface TextOptions extends WriterOptions {
   readonly colors?: boolean;
 }
 
+const WRITER_OPTIONS: OptionTable<WriterOptions> = { level: oneOf(...LOG_LEVELS), wall: FUNCTION };
+const TEXT_OPTIONS: OptionTable<TextOptions> = { ...WRITER_OPTIONS, colors: BOOLEAN };
+
 /**
  * Writes each event as one line: time, level, message and `name=value` fields. Control characters are escaped, so
  * logged data cannot forge lines or control the terminal.
@@ -43,7 +48,7 @@ export interface TextOptions extends WriterOptions {
  * @category Logging and tracing
  */
 export function textLogger(write: WriteLine, options: TextOptions = {}): Logger {
-  const { level: min = "info", wall, colors = false } = options;
+  const { level: min = "info", wall, colors = false } = decodeOrThrow(options, TEXT_OPTIONS);
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
       if (!isLogged(level, min)) return;
@@ -104,7 +109,7 @@ type JsonValue = string | number | boolean | null;
  * @category Logging and tracing
  */
 export function jsonLogger(write: WriteLine, options: WriterOptions = {}): Logger {
-  const { level: min = "info", wall } = options;
+  const { level: min = "info", wall } = decodeOrThrow(options, WRITER_OPTIONS);
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
       if (!isLogged(level, min)) return;

@@ -1,51 +1,69 @@
-// The io-ts types of options. Each name completes the sentence "The option must be …".
-import * as t from "io-ts";
-import { readsAsOff } from "../../../core/reads_as_off.ts";
-import type { Logger } from "../logging/logger.ts";
-import { type Guard, hasMethod, isFunction } from "./guards.ts";
+// The types of options that several tables share. Each name completes the sentence "The option must be …".
+import { isOptionsObject, type OptionTable, type OptionType } from "../../../core/arguments/option_check.ts";
+import { hasMethod, isFunction } from "./guards.ts";
 
-export { hasMethod, isFunction };
+export {
+  BOOLEAN,
+  NON_NEGATIVE_INTEGER,
+  oneOf,
+  type OptionType,
+  POSITIVE_INTEGER,
+} from "../../../core/arguments/option_check.ts";
 
-export function satisfying<A = unknown>(name: string, isValid: Guard): t.Type<A> {
-  const is = (value: unknown): value is A => isValid(value);
-  return new t.Type(name, is, (value, context) => is(value) ? t.success(value) : t.failure(value, context), t.identity);
+export function required(type: OptionType): OptionType {
+  return { ...type, isRequired: true };
 }
 
-/** Also accepts `null`, as if the option were omitted. */
-export function nullable<A>(type: t.Type<A>): t.Type<A | undefined> {
-  const validate: t.Validate<unknown, A | undefined> = (value, context) =>
-    value === null ? t.success(undefined) : type.validate(value, context);
-  return new t.Type<A | undefined>(type.name, type.is, validate, t.identity);
+export function secret(type: OptionType): OptionType {
+  return { ...type, isSecret: true };
 }
 
-export const BOOLEAN: t.Type<boolean> = satisfying("true or false", t.boolean.is);
+/** A nested object of options. */
+export function optionsOf(fields: OptionTable): OptionType {
+  return { name: "an object", is: isOptionsObject, fields };
+}
 
-export const FUNCTION: t.Type<unknown> = satisfying("a function", isFunction);
+/** A nested object of non-negative numbers, with the names that `defaults` has. */
+export function limitsOf(defaults: object): OptionType {
+  return optionsOf(Object.fromEntries(Object.keys(defaults).map((name) => [name, NON_NEGATIVE])));
+}
 
-/** A boolean that weakens security or safety, and that programs have turned on with values such as "true" or 1. */
-export const OPT_IN: t.Type<boolean> = new t.Type(
-  BOOLEAN.name,
-  t.boolean.is,
-  (value) => t.success(Boolean(value) && !readsAsOff(value)),
-  t.identity,
-);
+export function arrayOf(item: OptionType, name: string): OptionType {
+  return { name, is: (value) => Array.isArray(value) && value.every((one) => item.is(one)) };
+}
 
-export const LOGGER: t.Type<Logger> = satisfying(
+/** An implementation of one of our interfaces. It is the user's own object, so it may have any other fields. */
+export function implementing(name: string, ...methods: readonly string[]): OptionType {
+  return { name, is: (value) => methods.every((method) => hasMethod(method)(value)) };
+}
+
+export const FUNCTION: OptionType = { name: "a function", is: isFunction };
+
+export const STRING: OptionType = { name: "a string", is: (value) => typeof value === "string" };
+
+export const STRINGS: OptionType = /* @__PURE__ */ arrayOf(STRING, "an array of strings");
+
+export const PATH: OptionType = { name: "a path", is: (value) => typeof value === "string" && value !== "" };
+
+/** A limit, which may be `Infinity`. */
+export const NON_NEGATIVE: OptionType = {
+  name: "a non-negative number",
+  is: (value) => typeof value === "number" && value >= 0,
+};
+
+export const DURATION: OptionType = {
+  name: "a positive number of milliseconds",
+  is: (value) => typeof value === "number" && value > 0,
+};
+
+export const SIGNAL: OptionType = /* @__PURE__ */ implementing("an AbortSignal", "addEventListener");
+
+export const CLOCK: OptionType = /* @__PURE__ */ implementing("a Clock, such as new SimulatedClock()", "after");
+
+export const RANDOM: OptionType = /* @__PURE__ */ implementing("a Random, such as seededRandom(1)", "next");
+
+export const LOGGER: OptionType = /* @__PURE__ */ implementing(
   "a logger with the method log(level, message, fields), such as " +
     "{ log: (level, message, fields) => pino[level](fields ?? {}, message) }",
-  hasMethod("log"),
+  "log",
 );
-
-/** Allowed hosts or origins. A string is split, because a search in it would also allow every part of a name. */
-export const ALLOW_LIST: t.Type<unknown> = new t.Type(
-  "an array of strings",
-  t.unknown.is,
-  (value) => t.success(typeof value === "string" ? namesIn(value) : value ?? undefined),
-  t.identity,
-);
-
-function namesIn(list: string): readonly string[] {
-  // "null" reads as off, but is also the origin of any sandboxed page.
-  if (list.trim() === "null") return [];
-  return (list.match(/[^\s,;|"']+/g) ?? []).map((name) => name.replace(/(:\/\/[^/]*)\/.*/, "$1"));
-}

@@ -11,7 +11,7 @@ import type { Node } from "../../../core/node.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
-import { formatValue } from "../../base/options/format_value.ts";
+import { formatValue } from "../../../core/arguments/format_value.ts";
 import { peerMessageFor } from "../codecs.ts";
 import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";

@@ -8,7 +8,7 @@ import { E, O } from "../../../core/fp_ts.ts";
 import { isPending, replyTo } from "../../../core/host/outcome.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
-import { formatValue } from "../../base/options/format_value.ts";
+import { formatValue } from "../../../core/arguments/format_value.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { areDistinctIds, definedOptions, refuse } from "../../machine/validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";

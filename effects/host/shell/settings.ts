@@ -107,7 +107,7 @@ function raftOptions(given: Partial<Options>): Options {
     if (givenType !== type) refuse(`raft.${name}`, `a ${type}`, value);
   }
   const options = validateOptions({ ...DEFAULT_RAFT, ...given, ...FIXED_RAFT });
-  if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message}.`);
+  if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message.replaceAll("`", "")}`);
   return markShell(options.right, "startHost");
 }
 

@@ -2,11 +2,23 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../base/clock/clock.ts";
+import {
+  CLOCK,
+  FUNCTION,
+  implementing,
+  limitsOf,
+  LOGGER,
+  required,
+  secret,
+  STRING,
+  STRINGS,
+} from "../../base/options/types.ts";
 import { type HttpServer, serveHttp } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { errorLogger } from "../../base/logging/writers.ts";
+import { SERVER_TLS } from "../../runtime/http/server_certificate.ts";
 import { nodeHandler } from "../../runtime/monitor/node_server.ts";
 import type { Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
@@ -16,7 +28,6 @@ import type { KvNode } from "./call.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
-import { ALLOW_LISTS, CALLBACK, LOGGER_OPTION } from "../../base/options/common_rows.ts";
 
 export type { HttpServer };
 
@@ -60,19 +71,20 @@ export interface HttpServerOptions {
 }
 
 const OPTION_TABLE: OptionTable<HttpServerOptions> = {
-  listen: {},
-  node: {},
-  clock: {},
-  token: CALLBACK,
-  readToken: CALLBACK,
-  adminToken: CALLBACK,
-  ...ALLOW_LISTS,
-  dataDir: {},
-  ...LOGGER_OPTION,
-  tracer: {},
-  limits: {},
-  metrics: CALLBACK,
-  tls: { inherited: () => true },
+  listen: required(STRING),
+  node: required(implementing("a running node of kvStateMachine", "propose")),
+  clock: required(CLOCK),
+  token: secret(FUNCTION),
+  readToken: secret(FUNCTION),
+  adminToken: secret(FUNCTION),
+  hosts: STRINGS,
+  origins: STRINGS,
+  dataDir: STRING,
+  logger: LOGGER,
+  tracer: implementing("a Tracer", "request", "within"),
+  limits: limitsOf(DEFAULT_LIMITS),
+  metrics: FUNCTION,
+  tls: SERVER_TLS,
 };
 
 /** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */

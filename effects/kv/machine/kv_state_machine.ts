@@ -1,8 +1,6 @@
 // RaftKV as a replicated state machine.
 import type { Bytes } from "../../../core/entry.ts";
 import { type Cancel, type Clock, systemClock, turnTime } from "../../base/clock/clock.ts";
-import { method, objectWith, withoutCollisions } from "../../runtime/own_fields.ts";
-import { adaptDurability } from "../../runtime/node/contract/later_members.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
@@ -47,18 +45,10 @@ export function hasStoredKey(store: KvStore): boolean {
 export function kvStateMachine(
   store: KvStore,
 ): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> & WatchHooks<KvReply> {
-  const given = store;
-  store = withoutCollisions(given, {
-    lengthOf: method,
-    lengthsOf: method,
-    clear: method,
-    clock: objectWith("soon"),
-    durability: adaptDurability,
-  });
   const { clock = systemClock, durability } = store;
   const discard = discardOf(durability);
   const space = new KeySpace(store);
-  KEY_SPACES.set(given, space);
+  KEY_SPACES.set(store, space);
   const engine = new CommandEngine(space);
   const scheduler = new Scheduler(clock);
   const reads = new ReadThrottle(clock);

@@ -5,7 +5,6 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { Problem } from "../../base/problem.ts";
-import type { Random } from "../../base/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { InfoSections, RespCounters } from "./context.ts";
@@ -51,8 +50,6 @@ export interface RespServerOptions {
   readonly logger?: Logger;
   /** The source of time and timers. Default: the system clock. */
   readonly clock?: Clock;
-  /** @deprecated Ignored: the server needs no randomness, because scan cursors are replicated. */
-  readonly random?: Random;
 }
 
 /** A running Redis server. */

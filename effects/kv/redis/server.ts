@@ -21,7 +21,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../../runtime/http/cannot_listen.ts";
 import type { CommandTable } from "../engine/command_table.ts";
-import { currentOf } from "../../runtime/http/server_certificate.ts";
+import { currentOf, SERVER_TLS } from "../../runtime/http/server_certificate.ts";
 import { allCommands } from "./all_commands.ts";
 import { Backend } from "./backend.ts";
 import { BlockedClients } from "./blocked_clients.ts";
@@ -36,42 +36,49 @@ import { SizedReads } from "./sized_reads.ts";
 import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
-import { CALLBACK, LOGGER_OPTION } from "../../base/options/common_rows.ts";
-import { OPT_IN } from "../../base/options/types.ts";
+import {
+  BOOLEAN,
+  CLOCK,
+  FUNCTION,
+  implementing,
+  limitsOf,
+  LOGGER,
+  NON_NEGATIVE,
+  required,
+  secret,
+  STRING,
+} from "../../base/options/types.ts";
 
 const OPTION_TABLE: OptionTable<RespServerOptions> = {
-  listen: {},
-  node: {},
-  password: CALLBACK,
-  readPassword: CALLBACK,
-  adminPassword: CALLBACK,
-  tls: { inherited: () => true },
-  readOnlyDefault: { type: OPT_IN },
-  clientAddress: CALLBACK,
-  info: CALLBACK,
-  memoryBytes: {},
-  limits: {},
-  hasRoom: CALLBACK,
-  ...LOGGER_OPTION,
-  clock: {},
-  random: {},
+  listen: required(STRING),
+  node: required(implementing("a running node of kvStateMachine", "propose")),
+  password: secret(FUNCTION),
+  readPassword: secret(FUNCTION),
+  adminPassword: secret(FUNCTION),
+  tls: SERVER_TLS,
+  readOnlyDefault: BOOLEAN,
+  clientAddress: FUNCTION,
+  info: FUNCTION,
+  memoryBytes: NON_NEGATIVE,
+  limits: limitsOf(DEFAULT_RESP_LIMITS),
+  hasRoom: FUNCTION,
+  logger: LOGGER,
+  clock: CLOCK,
 };
 
 /**
  * Starts a Redis protocol server for a node. The requests of a connection are answered in order, and each sees the
  * effects of earlier ones.
  */
-export function respServer(options: RespServerOptions): Either<Problem, RespServer> {
+export function respServer(given: RespServerOptions): Either<Problem, RespServer> {
+  const options = decodeOrThrow(given, OPTION_TABLE);
   const { listen, tls } = options;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   try {
     const listener = new NodeListener(at.right, tls, "Deno" in globalThis && tls === undefined);
     return E.right(
-      new Acceptor(listener, {
-        ...decodeOrThrow(options, OPTION_TABLE),
-        memoryBytes: options.memoryBytes ?? containerMemory(),
-      }),
+      new Acceptor(listener, { ...options, memoryBytes: options.memoryBytes ?? containerMemory() }),
     );
   } catch (cause) {
     return cannotListen(listen, cause);

@@ -3,6 +3,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, implementing } from "../../base/options/types.ts";
 import type { Durability, Restored, SystemRecord } from "../../machine/state_machine.ts";
 import { OrderedMap } from "./ordered_map.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
@@ -20,6 +22,11 @@ export interface MemoryStoreOptions {
   readonly clock?: Clock;
 }
 
+const OPTION_TABLE: OptionTable<MemoryStoreOptions> = {
+  durable: BOOLEAN,
+  clock: implementing("a Clock, such as new SimulatedClock()", "soon"),
+};
+
 /** An in-memory store that can simulate a crash. */
 export interface MemoryStore extends KvStore {
   /**
@@ -30,7 +37,7 @@ export interface MemoryStore extends KvStore {
 
 /** Creates an empty in-memory store. */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
-  return new Memory(options, emptyState());
+  return new Memory(decodeOrThrow(options, OPTION_TABLE), emptyState());
 }
 
 /** An immutable copy of the store's contents. */

@@ -34,8 +34,8 @@ import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
-import { decodeOrThrow } from "../../base/options/decode.ts";
-import { OPT_IN } from "../../base/options/types.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, CLOCK, NON_NEGATIVE, PATH, RANDOM, required } from "../../base/options/types.ts";
 
 /** The delay after a delete, during which new writes may reuse the space. */
 const DELAY_MS = 5000;
@@ -66,6 +66,16 @@ export interface SqliteStoreOptions {
   readonly clock?: Clock;
 }
 
+const OPTION_TABLE: OptionTable<SqliteStoreOptions> = {
+  folder: required(PATH),
+  memoryBytes: NON_NEGATIVE,
+  layerBytes: NON_NEGATIVE,
+  logBytes: NON_NEGATIVE,
+  quarantine: BOOLEAN,
+  random: RANDOM,
+  clock: CLOCK,
+};
+
 /** A persistent store backed by SQLite. */
 export interface SqliteStore extends KvStore {
   /** The recovered state and the durable index. */
@@ -75,9 +85,9 @@ export interface SqliteStore extends KvStore {
 }
 
 /** Opens or creates a store, or returns the reason why it cannot be opened. */
-export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<StoreFailure, SqliteStore>> {
-  const { folder, memoryBytes = 96 << 20 } = options;
-  const { quarantine = false } = decodeOrThrow({ quarantine: options.quarantine }, { quarantine: { type: OPT_IN } });
+export async function sqliteStore(given: SqliteStoreOptions): Promise<Either<StoreFailure, SqliteStore>> {
+  const options = decodeOrThrow(given, OPTION_TABLE);
+  const { folder, memoryBytes = 96 << 20, quarantine = false } = options;
   // Up to nine shares hold memtables (active, frozen, last flushed and the worker's copies), and three hold caches.
   const share = Math.floor(Math.min(memoryBytes / 12, 64 << 20));
   detachEarly();

@@ -6,7 +6,7 @@ import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks 
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { Log } from "../../../core/log.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
-import { type DEFAULT_OPTIONS, type Options, options as complete } from "../../../core/options.ts";
+import { type DEFAULT_OPTIONS, type Options, storedOptions } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
@@ -58,7 +58,7 @@ function optionsCodec(trustsByDefault: boolean): JsonCodec<Options> {
     // Recordings before format 1.5 have the stalls, and lack the field.
     ({ etcdStalls = true, etcdTrust = trustsByDefault, ...value }) =>
       E.mapLeft(({ message }: { readonly message: string }) => message)(
-        complete(etcdStalls ? withEtcdStalls(value) : etcdTrust ? withEtcdTrust(value) : value),
+        storedOptions(etcdStalls ? withEtcdStalls(value) : etcdTrust ? withEtcdTrust(value) : value),
       ),
     (value) => {
       const fields = withoutMarks(value);

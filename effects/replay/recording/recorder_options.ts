@@ -2,9 +2,18 @@
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { type Logger, silentLogger } from "../../base/logging/logger.ts";
+import {
+  CLOCK,
+  FUNCTION,
+  implementing,
+  LOGGER,
+  NON_NEGATIVE,
+  oneOf,
+  required,
+  STRING,
+} from "../../base/options/types.ts";
 import type { Payloads } from "./payload.ts";
-import { LOGGER_OPTION } from "../../base/options/common_rows.ts";
-import { decodeOrThrow } from "../../base/options/decode.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 
 /** Options for `fileRecorder`. */
 export interface FileRecorderOptions {
@@ -41,13 +50,31 @@ export interface FileRecorderOptions {
   readonly wall?: () => string;
 }
 
+const OPTION_TABLE: OptionTable<FileRecorderOptions> = {
+  disk: required(implementing("a Disk, such as systemDisk(directory)", "open")),
+  folder: STRING,
+  clock: required(CLOCK),
+  logger: LOGGER,
+  payloads: oneOf("full", "hash", "none"),
+  segmentBytes: NON_NEGATIVE,
+  maxBytes: NON_NEGATIVE,
+  maxLogBytes: NON_NEGATIVE,
+  hashEvery: NON_NEGATIVE,
+  keyframeEvery: NON_NEGATIVE,
+  bufferBytes: NON_NEGATIVE,
+  flushMs: NON_NEGATIVE,
+  cluster: STRING,
+  wall: FUNCTION,
+};
+
 /** The options with their defaults. */
 export type RecorderSettings =
   & Required<Omit<FileRecorderOptions, "cluster" | "wall">>
   & FileRecorderOptions;
 
 /** Applies defaults. At least four segments fit into the size limit, so one can be deleted while another grows. */
-export function recorderSettings(options: FileRecorderOptions): RecorderSettings {
+export function recorderSettings(given: FileRecorderOptions): RecorderSettings {
+  const options = decodeOrThrow(given, OPTION_TABLE);
   const { maxBytes = 1 << 30, segmentBytes = 1 << 26 } = options;
   return {
     folder: "",
@@ -56,9 +83,9 @@ export function recorderSettings(options: FileRecorderOptions): RecorderSettings
     keyframeEvery: 20_000,
     bufferBytes: 1 << 24,
     flushMs: 100,
+    logger: silentLogger,
+    maxLogBytes: Infinity,
     ...options,
-    logger: decodeOrThrow({ ...options }, LOGGER_OPTION).logger ?? silentLogger,
-    maxLogBytes: options.maxLogBytes ?? Infinity,
     maxBytes,
     segmentBytes: Math.min(segmentBytes, Math.floor(maxBytes / 4)),
   };

@@ -11,6 +11,8 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import { decodeOptions, type OptionTable } from "../../base/options/decode.ts";
+import { implementing, POSITIVE_INTEGER, RANDOM, required } from "../../base/options/types.ts";
 import { identify, loadMetadata, saveMetadata } from "../node/state/metadata.ts";
 import { readRecords, snapshotContents, SystemState } from "../node/state/system_state.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
@@ -30,6 +32,12 @@ export interface RestoreOptions {
   /** The source of the data directory's random id. */
   readonly random: Random;
 }
+
+const OPTION_TABLE: OptionTable<RestoreOptions> = {
+  id: required(POSITIVE_INTEGER),
+  members: required(implementing("a Map from ids to addresses", "keys", "has")),
+  random: required(RANDOM),
+};
 
 /**
  * Writes `backup` into an empty `storage`. Run it for every initial member before starting the new cluster. Returns the
@@ -55,8 +63,11 @@ export interface RestoreOptions {
 export function restoreBackup(
   backup: Backup,
   storage: Storage,
-  options: RestoreOptions,
+  given: RestoreOptions,
 ): TaskEither<Problem, Snapshot> {
+  const decoded = decodeOptions(given, OPTION_TABLE);
+  if (E.isLeft(decoded)) return TE.left(new BadInput(`Cannot restore the backup: ${decoded.left}`));
+  const options = decoded.right;
   return TE.bracket(
     pipe(() => storage.open(), TE.mapLeft((reason) => new StorageFailure(reason))),
     (opened) => pipe(attempt(() => restoreInto(opened, backup, options)), TE.flatMapEither((restored) => restored)),

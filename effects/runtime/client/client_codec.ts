@@ -3,6 +3,8 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
+import { hasMethod } from "../../base/options/guards.ts";
+import { type OptionType } from "../../base/options/types.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
@@ -23,6 +25,12 @@ export interface ClientCodec<Command, Reply, Query = never, Answer = never> {
   /** The codec for query results. Required for `read`. */
   readonly answer?: Codec<Answer>;
 }
+
+/** It may be a state machine's own `codec`, so it can have other fields. */
+export const CLIENT_CODEC: OptionType = {
+  name: "an object with the codecs `command` and `reply`",
+  is: (codec) => [Object(codec).command, Object(codec).reply].every(hasMethod("encode")),
+};
 
 /** Decodes `bytes`, turning an exception from the codec into a `Left`. */
 export function decodeWith<A>(codec: Codec<A>, bytes: Bytes): Either<string, A> {

@@ -11,12 +11,13 @@ import { errorLogger } from "../../base/logging/writers.ts";
 import { watchedBy } from "../diagnosis/journal.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { orThrow } from "../../base/problem.ts";
+import { TOKEN_SOURCE } from "../node/contract/monitor_options.ts";
 import type { ClientCodec } from "./client_codec.ts";
+import { CLIENT_CODEC } from "./client_codec.ts";
 import { clientEndpoints, type ServedNode } from "./endpoints.ts";
 import { ACCEPTS_HEADER, LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
-import { ALLOW_LISTS, LOGGER_OPTION } from "../../base/options/common_rows.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
-import { OPT_IN } from "../../base/options/types.ts";
+import { BOOLEAN, CLOCK, limitsOf, LOGGER, required, STRINGS } from "../../base/options/types.ts";
 
 /** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {
@@ -62,7 +63,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,
   options: ClientHandlerOptions<Command, Reply, Query, Answer>,
 ): ClientHandler {
-  options = decodeHandlerOptions(options);
+  options = decodeOrThrow(options, OPTION_TABLE);
   const { batches = false, clock = systemClock, codec } = options;
   const logger = watchedBy(node, options.logger ?? errorLogger);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
@@ -97,23 +98,16 @@ export function clientHandler<Command, Reply, Query, Answer>(
 }
 
 const OPTION_TABLE: OptionTable<ClientHandlerOptions<never, never>> = {
-  ...ALLOW_LISTS,
-  ...LOGGER_OPTION,
-  batches: { type: OPT_IN }, // a batch hides its commands from middleware
-  clock: {},
-  codec: {},
-  insecure: { type: OPT_IN },
-  limits: {},
-  token: {},
+  codec: required(CLIENT_CODEC),
+  token: TOKEN_SOURCE,
+  insecure: BOOLEAN,
+  hosts: STRINGS,
+  origins: STRINGS,
+  batches: BOOLEAN,
+  limits: limitsOf(REQUEST_LIMITS),
+  logger: LOGGER,
+  clock: CLOCK,
 };
-
-/** Every inherited option counts here, and the program's other fields are not read. */
-function decodeHandlerOptions<Command, Reply, Query, Answer>(
-  options: ClientHandlerOptions<Command, Reply, Query, Answer>,
-): ClientHandlerOptions<Command, Reply, Query, Answer> {
-  const { batches, clock, codec, hosts, insecure, limits, logger, origins, token } = options;
-  return decodeOrThrow({ batches, clock, codec, hosts, insecure, limits, logger, origins, token }, OPTION_TABLE);
-}
 
 // ---- Access ----
 // The access options of `clientHandler`.

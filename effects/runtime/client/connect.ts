@@ -7,22 +7,23 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { withAnySignal } from "../../base/abortable.ts";
 import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
+import { CLOCK, DURATION, FUNCTION, LOGGER, RANDOM, required, STRING, STRINGS } from "../../base/options/types.ts";
 import { bearer } from "../http/bearer.ts";
 import { errorLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
-import { wrongOptions } from "../node/requests/requests.ts";
+import { NO_OPTIONS, REQUEST_OPTIONS, requestOptions } from "../node/contract/request_options.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { type Random, systemRandom } from "../../base/random/random.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { ClientError, Fetch } from "./attempt.ts";
+import { type ClientRejected } from "./attempt.ts";
 import { Batcher, type RequestKind } from "./batcher.ts";
-import { type ClientCodec, decodeWith } from "./client_codec.ts";
+import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
-import { LOGGER_OPTION } from "../../base/options/common_rows.ts";
-import { decodeOrThrow } from "../../base/options/decode.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
@@ -69,8 +70,21 @@ export interface Client<Command, Reply, Query = never, Answer = never> {
 export function connect<Command, Reply, Query = never, Answer = never>(
   options: ClientOptions<Command, Reply, Query, Answer>,
 ): Client<Command, Reply, Query, Answer> {
-  return new HttpClient(options);
+  return new HttpClient(decodeOrThrow(options, OPTION_TABLE));
 }
+
+const OPTION_TABLE: OptionTable<ClientOptions<never, never>> = {
+  nodes: required(STRINGS),
+  codec: required(CLIENT_CODEC),
+  token: { name: "a string or a function", is: (token) => STRING.is(token) || FUNCTION.is(token), isSecret: true },
+  timeoutMs: DURATION,
+  logger: LOGGER,
+  fetch: FUNCTION,
+  clock: CLOCK,
+  random: RANDOM,
+};
+
+const CLIENT_REQUEST_OPTIONS: OptionTable = { ...REQUEST_OPTIONS, timeoutMs: DURATION };
 
 const MAX_WATCH_WAIT_MS = 4_000;
 
@@ -92,35 +106,28 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     this.#sender = new RetryingSender(this.#urls, this.#parts);
   }
 
-  propose(command: Command, options: RequestOptions = {}): Promise<Either<ClientError, Reply>> {
+  propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ClientError, Reply>> {
     return this.#request(options, () => {
       const { command: requestCodec, reply: responseCodec } = this.#options.codec;
-      const { idempotencyKey: key } = options;
-      // Any object would become "[object Object]", so different commands would share a key.
-      if (key !== undefined && typeof key !== "string") {
-        throw new TypeError(`idempotencyKey must be a string, got ${typeof key}.`);
-      }
-      return { path: "propose", key, input: command, requestCodec, responseCodec };
+      return { path: "propose", key: options.idempotencyKey, input: command, requestCodec, responseCodec };
     });
   }
 
-  read(query: Query, options: ReadOptions = {}): Promise<Either<ClientError, Answer>> {
+  read(query: Query, options: ReadOptions = NO_OPTIONS): Promise<Either<ClientError, Answer>> {
     return this.#request(options, () => {
       const { query: requestCodec, answer: responseCodec } = this.#options.codec;
       if (requestCodec === undefined || responseCodec === undefined) {
         throw new TypeError("The codec has no `query` and `answer`.");
       }
       const { consistency = "linearizable" } = options;
-      if (consistency !== "linearizable" && consistency !== "stale") {
-        throw new TypeError(`consistency must be one of linearizable, stale, got ${JSON.stringify(consistency)}.`);
-      }
       return { path: "read", consistency, input: query, requestCodec, responseCodec };
     });
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
-    const { codec } = this.#options;
-    const { logger = errorLogger } = decodeOrThrow({ logger: this.#options.logger }, LOGGER_OPTION);
+    const checked = E.tryCatch(() => requestOptions(options, CLIENT_REQUEST_OPTIONS), invalidRequest);
+    if (E.isLeft(checked)) return only(checked.left);
+    const { codec, logger = errorLogger } = this.#options;
     const parts = {
       ...this.#parts,
       urls: this.#urls,
@@ -129,7 +136,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       headers: () => this.#headers({}),
       closed: this.#sender.closed,
     };
-    const watch = new ClientWatch(parts, options);
+    const watch = new ClientWatch(parts, checked.right);
     this.#startingWatches.add(watch);
     void watch.started.then(() => this.#startingWatches.delete(watch));
     return watch;
@@ -146,12 +153,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     exchange: () => Exchange<Input, Output>,
   ): Promise<Either<ClientError, Output>> {
     const prepared = E.tryCatch(() => {
-      const wrong = wrongOptions(options);
-      if (wrong !== null) throw new TypeError(wrong);
-      const { signal, timeoutMs = this.#options.timeoutMs ?? 10_000 } = options;
-      if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
-        throw new RangeError(`timeoutMs must be a positive number, got ${timeoutMs}.`);
-      }
+      const { signal, timeoutMs = this.#options.timeoutMs ?? 10_000 } = requestOptions(options, CLIENT_REQUEST_OPTIONS);
       const request = exchange();
       const body = request.requestCodec.encode(request.input);
       if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
@@ -207,7 +209,11 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 }
 
-function invalidRequest(error: unknown): ClientError {
+async function* only<A>(event: A): AsyncIterable<A> {
+  yield event;
+}
+
+function invalidRequest(error: unknown): ClientRejected {
   return { type: "Rejected", reason: "InvalidRequest", message: `Cannot send the request: ${reasonOf(error)}` };
 }
 

@@ -203,7 +203,7 @@ export class NodeUrls {
 
   /** Throws if the list is empty or a URL is invalid. */
   constructor(configured: readonly string[]) {
-    if (!Array.isArray(configured) || configured.length === 0) {
+    if (configured.length === 0) {
       throw new BadInput("Cannot connect: `nodes` must be an array of at least one URL.");
     }
     this.#all = this.configured = configured.map(normalizeUrl);

@@ -146,11 +146,6 @@ export class Journal {
     if (open !== undefined && !open.isOver) this.#open.set(subject, { ...open, isOver: true });
   }
 
-  /** @deprecated Use `recordOngoing`. */
-  goesOn(noticed: Noticed, ms = 0): void {
-    this.recordOngoing(noticed, ms);
-  }
-
   /** Records an ongoing alarm, and reports it at once if it is new. */
   raise(alarm: Alarm): void {
     const subject = subjectOf(alarm);

@@ -9,10 +9,12 @@ import { concatBytes } from "../../base/bytes.ts";
 import { contentOf } from "../../base/disk/content_of.ts";
 import type { DiskFile } from "../../base/disk/disk.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
 import type { Codec } from "../../machine/state_machine.ts";
+import { HISTORY_OPTIONS } from "../node/contract/option_table.ts";
 import { ApplyBatch } from "../node/replica/apply_batch.ts";
 import { readRecords, SystemState } from "../node/state/system_state.ts";
-import { formatValue } from "../../base/options/format_value.ts";
+import { formatValue } from "../../../core/arguments/format_value.ts";
 import { Problem, reasonOf } from "../../base/problem.ts";
 import { COMMAND_CODEC, isStoreSnapshot } from "../replicate/store_machine.ts";
 import type { SessionLimits } from "../session/sessions.ts";
@@ -75,7 +77,8 @@ export async function readHistory(
     readonly skipEntries?: readonly number[];
   } = {},
 ): Promise<NodeHistory> {
-  const given = checkArguments(path, settings);
+  const given = pathOf(path);
+  settings = decodeOrThrow(settings, HISTORY_OPTIONS);
   const source = await readSource(given);
   const { damage, history } = replay(source, settings);
   const [first] = history.commands;
@@ -94,21 +97,9 @@ export async function readHistory(
 const COPY_AGAIN = "Copy the whole directory again, or use that of another node.";
 
 /** Returns the path as a string. */
-function checkArguments(path: string | URL, settings: Settings): string {
-  const refuse = (name: string, requirement: string, value: unknown): never => {
-    throw new TypeError(`${name} must be ${requirement}, got ${formatValue(value)}.`);
-  };
-  if (typeof path !== "string" && !(path instanceof URL)) refuse("The path", "a string or a file URL", path);
-  if (typeof settings !== "object" || settings === null) refuse("The options", "an object", settings);
-  const { sessions = {}, skipEntries = [], ...others } = settings;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw new TypeError(`Unknown option "${unknown}". The options are sessions, skipEntries.`);
-  if (typeof sessions !== "object" || sessions === null) refuse("sessions", "an object", sessions);
-  for (const [name, limit = 0] of Object.entries(sessions)) {
-    if (typeof limit !== "number" || !(limit >= 0)) refuse(`sessions.${name}`, "a non-negative number", limit);
-  }
-  if (!Array.isArray(skipEntries) || !skipEntries.every(Number.isSafeInteger)) {
-    refuse("skipEntries", "an array of indexes", skipEntries);
+function pathOf(path: string | URL): string {
+  if (typeof path !== "string" && !(path instanceof URL)) {
+    throw new TypeError(`The path must be a string or a file URL, got ${formatValue(path)}.`);
   }
   return typeof path === "string" && !path.startsWith("file://") ? path : fileURLToPath(path);
 }

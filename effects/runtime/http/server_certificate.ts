@@ -1,4 +1,6 @@
 // TLS for the Redis and HTTP servers, and for requests to them.
+import { isOptionsObject, type OptionTable } from "../../../core/arguments/option_check.ts";
+import { FUNCTION, type OptionType, required, secret, STRING } from "../../base/options/types.ts";
 
 /** A server's certificate. Clients authenticate with a token, not with certificates. */
 export interface ServerCertificate {
@@ -9,6 +11,15 @@ export interface ServerCertificate {
   /** CAs as PEM that the HTTP server trusts when it collects the status of other members, in Deno. Default: public CAs. */
   readonly ca?: string;
 }
+
+export const SERVER_TLS: OptionType = {
+  name: "an object with `certificate` and `key`, or a function that returns one",
+  is: (tls) => isOptionsObject(tls) || FUNCTION.is(tls),
+  isSecret: true,
+  fields: { certificate: required(STRING), key: required(secret(STRING)), ca: STRING } satisfies OptionTable<
+    ServerCertificate
+  >,
+};
 
 export function currentOf(tls: ServerCertificate | (() => ServerCertificate)): ServerCertificate {
   return typeof tls === "function" ? tls() : tls;

@@ -2,8 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { resolve } from "node:path";
-import { decodeNodeOptions, START_JOB_OPTIONS } from "../node/contract/option_table.ts";
-import { checkSettings, completeSettings, type LeaseOptions } from "../node/contract/settings.ts";
+import { type OptionTable } from "../../base/options/decode.ts";
+import { decodeNodeOptions } from "../node/contract/option_table.ts";
+import { checkSettings, completeSettings } from "../node/contract/settings.ts";
 import { invalidOption } from "../node/forming/discovery.ts";
 import { FenceMachine } from "../replicate/fence.ts";
 import {
@@ -11,8 +12,8 @@ import {
   defaultDirectory,
   type DiscoveringMemberOptions,
   entryOf,
-  type GivenJobOptions,
   invalidSetting,
+  MEMBER_OPTIONS,
   type MemberOptions,
 } from "../replicate/member_options.ts";
 import { fileStorage } from "../storage/file_storage.ts";
@@ -20,15 +21,14 @@ import { NO_ADDRESS, noPeers } from "../transport/no_peers.ts";
 import { listenAddress, tcpTransport } from "../transport/tcp/tcp_transport.ts";
 
 /**
- * The options of `startJob`: either `local`, or those of `runOnLeader` except `storage`. Both take `jobGraceMs`.
+ * The options of `startJob`: either `local`, or those of `runOnLeader` except `storage`.
  * These defaults differ: `electionMs` is 30,000, `heartbeatMs` is 1,000, `leaseEndsOnDisconnect` is true, and the data is
  * in `.raftfold`.
  *
  * @category Start here
  */
 export type StartJobOptions =
-  | Pick<MemberOptions, "clock" | "closeOnSignal" | "electionMs" | "heartbeatMs" | "logger" | "monitor">
-    & GivenJobOptions
+  | Pick<MemberOptions, "clock" | "closeOnSignal" | "electionMs" | "heartbeatMs" | "jobGraceMs" | "logger" | "monitor">
     & {
       /** The name of a job that the workers of one machine share: up to 100 letters, digits, `.`, `_` and `-`. */
       readonly local: string;
@@ -37,15 +37,24 @@ export type StartJobOptions =
       /** Leave it out. */
       readonly cluster?: undefined;
     }
-  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & LeaseOptions & GivenJobOptions & {
+  | (Omit<MemberOptions, "storage"> | Omit<DiscoveringMemberOptions, "storage">) & {
     /** Leave it out. */
     readonly local?: undefined;
   };
 
 /** The options of the holder's member. `dataDir` is absolute, because the program may change its directory. */
-export type JobSettings = (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & {
+export type JobSettings = (MemberOptions | DiscoveringMemberOptions) & {
   readonly dataDir: string;
   readonly local?: string;
+};
+
+export const START_JOB_OPTIONS: OptionTable = {
+  ...MEMBER_OPTIONS,
+  cluster: { ...MEMBER_OPTIONS.cluster, isRequired: false },
+  local: {
+    name: 'a name of 1 to 100 letters, digits, ".", "_" or "-"',
+    is: (name) => typeof name === "string" && /^[\w.-]{1,100}$/.test(name),
+  },
 };
 
 const PARENT_DIRECTORY = ".raftfold";
@@ -57,19 +66,16 @@ const CLUSTER_OPTIONS = ["cluster", "id", "address", "listen", "expect", "join",
 
 /** Fills in the defaults. Throws a `StartFailure` if an option is invalid. */
 export function jobSettings(given: StartJobOptions): JobSettings {
-  if (given?.local === undefined && given?.cluster === undefined) {
+  const options = decodeNodeOptions(given, START_JOB_OPTIONS);
+  if (options.local === undefined && options.cluster === undefined) {
     throw invalidSetting(
       'startJob needs either local, as in { local: "reports" }, for the workers of one machine, ' +
         "or cluster for several machines. Both are undefined.",
     );
   }
-  const options = decodeNodeOptions(given, START_JOB_OPTIONS);
-  const { dataDir, electionMs = ELECTION_MS } = options;
+  const { electionMs = ELECTION_MS } = options;
   if (Reflect.get(options, "storage") !== undefined) {
     throw invalidSetting("startJob takes dataDir instead of storage, because its workers share a directory.");
-  }
-  if (dataDir !== undefined && (typeof dataDir !== "string" || dataDir === "")) {
-    throw invalidSetting(`dataDir must be a directory path, got ${JSON.stringify(dataDir)}.`);
   }
   const placed = options.local === undefined ? clusterSettings(options) : localSettings(options);
   const settings = {
@@ -91,10 +97,6 @@ function clusterSettings(options: MemberOptions | DiscoveringMemberOptions): Job
 
 function localSettings(options: Extract<StartJobOptions, { local: string }>): JobSettings {
   const { dataDir = PARENT_DIRECTORY, local } = options;
-  if (typeof local !== "string" || !/^[\w.-]{1,100}$/.test(local)) {
-    const got = JSON.stringify(local)?.slice(0, 30);
-    throw invalidSetting(`local must be a name of 1 to 100 letters, digits, ".", "_" or "-", got ${got}.`);
-  }
   const conflict = CLUSTER_OPTIONS.find((name) => Reflect.get(options, name));
   if (conflict !== undefined) {
     throw invalidSetting(`local covers one machine, and cannot be combined with ${conflict}. Remove one of the two.`);
@@ -120,6 +122,6 @@ function checkMember(settings: JobSettings): void {
     ...settings.transport === undefined ? [listenAddress(tcp, O.none)] : [],
   ];
   for (const result of results) if (E.isLeft(result)) throw invalidSetting(result.left);
-  const mistake = settings.id === undefined && invalidOption({ ...settings, ...parts, peers: [...cluster.values()] });
+  const mistake = settings.id === undefined && invalidOption({ ...settings, peers: [...cluster.values()] });
   if (mistake) throw invalidSetting(`Cannot start discovery: ${mistake}`);
 }

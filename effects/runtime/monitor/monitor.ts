@@ -24,23 +24,11 @@ import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";
 import { ProcessPort } from "./while_waiting.ts";
-import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
-import { ALLOW_LISTS } from "../../base/options/common_rows.ts";
 
 export type MonitorSettings = Pick<
   NodeSettings<never, never, never, never>,
   "clients" | "clock" | "logger" | "meters" | "monitor"
 >;
-
-const OPTION_TABLE: OptionTable<MonitorOptions> = {
-  listen: {},
-  advertise: {},
-  token: {},
-  readToken: {},
-  insecure: {},
-  ...ALLOW_LISTS,
-  tls: {},
-};
 
 const ENDPOINTS = [...MONITORING_ENDPOINTS, endpoint("/members", { GET: withPreconditions(getMembers) })];
 
@@ -71,7 +59,7 @@ export class Monitor {
     const logger = countingLogger(given.logger ?? errorLogger, clock);
     const options: MonitorOptions = this.#options = typeof monitor === "string"
       ? { listen: monitor }
-      : decodeOrThrow(monitor ?? { listen: "" }, OPTION_TABLE);
+      : monitor ?? { listen: "" };
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;
     const security = mistake === null
@@ -123,17 +111,12 @@ export class Monitor {
 
 /** Describes what is invalid, also for callers without type checking. It quotes no value that could be a token. */
 function findMistake({ advertise, insecure, listen, readToken, token }: MonitorOptions): string | null {
-  const at = parseAddress(typeof listen === "string" ? listen : "");
+  const at = parseAddress(listen);
   if (E.isLeft(at)) {
     return '`monitor` must be a "host:port" such as "127.0.0.1:9001", or an object with one as `listen`.';
   }
-  if (advertise !== undefined && E.isLeft(parseReachable(String(advertise)))) {
+  if (advertise !== undefined && E.isLeft(parseReachable(advertise))) {
     return '`advertise` must be a "host:port" that others can reach.';
-  }
-  for (const [name, source] of Object.entries({ token, readToken })) {
-    const { env, file } = Object(source);
-    if (source === undefined || [source, env, file].some((value) => typeof value === "string")) continue;
-    return `\`${name}\` must be a string, { file: path } or { env: name }.`;
   }
   if (token !== undefined) return null;
   if (readToken !== undefined) return "`readToken` requires `token`, or anyone could still take a backup.";

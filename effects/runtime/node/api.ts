@@ -14,6 +14,7 @@ import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
+import { NO_OPTIONS, requestOptions } from "./contract/request_options.ts";
 import { MAY_STREAM } from "./replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
 import { QueryTimeout } from "./replica/apply.ts";
@@ -115,20 +116,21 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     }
   }
 
-  propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
+  propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ProposeError, Reply>> {
     const { writeQueue, requests } = this.#node;
     try {
-      return writeQueue.addCommand(command, this.#afterListening(options), requests.reply);
+      return writeQueue.addCommand(command, this.#decode(options), requests.reply);
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
   }
 
-  read(query: Query, options: ReadOptions = {}): Promise<Either<ReadError, Answer>> {
+  read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
     const { applier, reads, requests, settings: { stateMachine } } = this.#node;
     const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
     try {
-      if (options?.consistency === "stale") return Promise.resolve(this.#query(ask, options));
+      const options = requestOptions(given);
+      if (options.consistency === "stale") return Promise.resolve(this.#query(ask, options));
       const askLater = this.#hasProgramQuery ? bindContext(ask) : ask;
       return reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
     } catch (error) {
@@ -140,7 +142,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const { applier, reads } = this.#node;
     return this.#answered(
       pipe(
-        () => reads.ready(this.#afterListening(options)),
+        () => reads.ready(this.#decode(options)),
         TE.filterOrElseW(
           () => applier.corruption === null,
           (): ReadError => ({ type: "Unknown", message: "This node's state is corrupt and awaits repair." }),
@@ -156,7 +158,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const open = (options: RequestOptions): Promise<Either<ProposeError, number>> =>
       writeQueue.add(proposal(encodeEnvelope({ type: "Open", nonce: random.bytes(8) })), options, requests.session);
     return pipe(
-      () => this.#answered(() => open(this.#afterListening(options))),
+      () => this.#answered(() => open(this.#decode(options))),
       TE.map((id) =>
         new ClientSession<Command, Reply>(id, {
           clock,
@@ -176,7 +178,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Either<ProposalRejected, A>> {
-    return this.#node.leaderWork.run(work, options.signal);
+    const checked = E.tryCatch(() => requestOptions(options), reasonOf);
+    if (E.isLeft(checked)) return Promise.resolve(E.left(this.#node.requests.rejected("InvalidRequest", checked.left)));
+    return this.#node.leaderWork.run(work, checked.right.signal);
   }
 
   now(): number {
@@ -184,7 +188,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   resetTime(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {
-    return this.#answered(() => this.#resetTime(options)());
+    return this.#answered(() => this.#resetTime(requestOptions(options))());
   }
 
   status(): Status {
@@ -198,7 +202,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
     const { applier, cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#node;
     const parts = { applier, history, snapshots, reads, clock, cluster, logger, stopping: signal };
-    return watch(parts, options);
+    return watch(parts, requestOptions(options));
   }
 
   setLeaderPriority(priority: number): void {
@@ -210,7 +214,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
     const request = { to: O.fromNullable(to), reason: "Requested", removed: [] };
-    return this.#answered(() => requestTransfer(this.#adminParts, request, this.#afterListening(options)));
+    return this.#answered(() => requestTransfer(this.#adminParts, request, this.#decode(options)));
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
@@ -218,7 +222,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#answered(pipe(
       TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
       TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
-      TE.flatMap(() => () => changeRequests.change(changes, this.#afterListening(options))),
+      TE.flatMap(() => () => changeRequests.change(changes, this.#decode(options))),
       TE.mapLeft((error) =>
         isRejected(error, "InvalidChange")
           ? explainRejection(error, engine.node.configuration, changes, membership.awaitedVoters(changes))
@@ -234,7 +238,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
     const { reads, snapshots } = this.#node;
     return pipe(
-      () => this.#answered(() => reads.ready(this.#afterListening(options))),
+      () => this.#answered(() => reads.ready(this.#decode(options))),
       TE.flatMap(() => async () =>
         E.fromOption((): ReadError => ({
           type: "Unknown",
@@ -251,13 +255,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return refusal === null ? E.right(undefined) : E.left(this.#node.requests.rejected("InvalidRequest", refusal));
   }
 
-  async close(
-    { handOver = true, transferLeadership = handOver }: {
-      readonly handOver?: boolean;
-      readonly transferLeadership?: boolean;
-    } = {},
-  ): Promise<void> {
-    if (transferLeadership) return await closeGracefully(this.#node, {});
+  async close(options?: { readonly transferLeadership?: boolean }): Promise<void> {
+    // The options are not checked, because a shutdown must never be refused.
+    if (options?.transferLeadership !== false) return await closeGracefully(this.#node, {});
     this.#node.stop({ type: "Closed" });
     await this.stopped;
   }
@@ -265,6 +265,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   /** `close` for a program's member. It is not part of `RaftNode`. */
   closeAfter(work: PendingWork): Promise<void> {
     return closeGracefully(this.#node, work);
+  }
+
+  /** Checks a request's options, and extends its timeout. Throws a `TypeError` for an invalid option. */
+  #decode<Options extends RequestOptions>(given: Options): Options {
+    return this.#afterListening(requestOptions(given));
   }
 
   /** Extends a request's timeout by the time for which this founder still listens. */

@@ -11,7 +11,7 @@ import type { NodeHandle } from "../node/api.ts";
 import type { JobStatus } from "../node/contract/job_status.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
-import type { JobOptions, MemberOptions } from "./member_options.ts";
+import type { MemberOptions } from "./member_options.ts";
 import { SaveWindow } from "./save_window.ts";
 import { isRolloutTimeout } from "./store_request.ts";
 
@@ -59,7 +59,7 @@ export class JobRunner {
   /** The term of the latest run, and the last log index when it ended. */
   #previous = { term: 0, last: 0 };
 
-  constructor(node: JobNode, job: Job, options: Omit<MemberOptions, "id"> & JobOptions) {
+  constructor(node: JobNode, job: Job, options: Omit<MemberOptions, "id">) {
     const { clock = systemClock, jobGraceMs = ABORT_GRACE_MS, logger = errorLogger } = options;
     this.#graceMs = jobGraceMs;
     this.#node = node;

@@ -2,15 +2,19 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Config } from "../../../core/forming/state.ts";
+import { type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, NON_NEGATIVE, PATH, POSITIVE_INTEGER, required, STRING } from "../../base/options/types.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { StartFailure } from "../node/contract/failures.ts";
-import { INVALID_STORAGE, type NodeSettings } from "../node/contract/settings.ts";
+import { COMMON_OPTIONS, decodeNodeOptions } from "../node/contract/option_table.ts";
+import type { NodeSettings } from "../node/contract/settings.ts";
 import { isInstance } from "../../base/realm.ts";
 import { mayWait } from "../start_node.ts";
 import { fileStorage } from "../storage/file_storage.ts";
 import { isResettable } from "../storage/set_aside.ts";
 import type { Address, Storage } from "../storage/storage.ts";
 import type { TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
+import { TLS_FILES } from "../transport/tls/tls_tcp.ts";
 
 /**
  * Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on.
@@ -19,7 +23,7 @@ import type { TcpTransportOptions } from "../transport/tcp/tcp_transport.ts";
  */
 export interface MemberOptions
   extends
-    Partial<Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine">>,
+    Partial<Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine" | "strictReplay">>,
     Pick<TcpTransportOptions, "tls" | "insecure"> {
   /**
    * This process's node id. If `cluster` is an array, its position there, starting at 1. A process that has lost its data
@@ -41,6 +45,11 @@ export interface MemberOptions
    * cancels it: the process ends, or the call rejects if the program listens for that signal itself. Default: false.
    */
   readonly closeOnSignal?: boolean;
+  /**
+   * How long `close` waits for an aborted run of the job to return, in milliseconds. Meanwhile this process keeps the job,
+   * and the run can save its progress. Your process manager must wait longer before it kills the process. Default: 5,000.
+   */
+  readonly jobGraceMs?: number;
 }
 
 /**
@@ -68,29 +77,35 @@ export interface DiscoveringMemberOptions extends Omit<MemberOptions, "id" | "cl
   readonly ephemeralMember?: boolean;
 }
 
-// A type of its own, because a new field would break values of the type `Required<MemberOptions>`.
-// It joins each form of the options by intersection. A union with and without it could not be extended by an interface.
-// It is not an interface, because the options of a local job would then not be assignable to a `Record`.
-// A new option of a job needs only a field here and in `JobOptions`, and a row in `option_table.ts`.
-/**
- * The options of the job in `startJob`, `runOnLeader` and `replicate`, as a program passes them.
- *
- * @internal
- */
-export type GivenJobOptions = {
-  /**
-   * How long `close` waits for an aborted run to return, in milliseconds. Meanwhile this process keeps the job, and the
-   * run can save its progress. Your process manager must wait longer before it kills the process. Default: 5,000.
-   *
-   * It must be a number. Any other value is taken for a program's own field of this name, and is logged and ignored.
-   */
-  // deno-lint-ignore no-explicit-any
-  readonly jobGraceMs?: any;
+export const MEMBER_OPTIONS: OptionTable<DiscoveringMemberOptions> = {
+  ...COMMON_OPTIONS,
+  cluster: required({
+    name: 'a list of "host:port" addresses',
+    is: (value) => typeof value === "object" && value !== null,
+  }),
+  closeOnSignal: BOOLEAN,
+  dataDir: PATH,
+  ephemeralMember: BOOLEAN,
+  expect: POSITIVE_INTEGER,
+  insecure: BOOLEAN,
+  jobGraceMs: NON_NEGATIVE,
+  listen: STRING,
+  tls: TLS_FILES,
 };
 
-/** The same options after decoding. */
-export interface JobOptions {
-  readonly jobGraceMs?: number;
+/** Returns the options as a plain object, without defaults. Throws a `StartFailure` if one is invalid. */
+export function decodeMemberOptions<Options extends MemberOptions | DiscoveringMemberOptions>(
+  given: Options,
+  table: OptionTable = MEMBER_OPTIONS,
+): Options {
+  const options = decodeNodeOptions(given, table);
+  // Some releases ignored these, so a node that obeyed them could start in an empty directory, beside its data.
+  const inherited = ["id", "dataDir", "storage"].find((name) => name in options && !Object.hasOwn(given, name));
+  if (inherited === undefined || !Object.hasOwn(given, "cluster")) return options;
+  throw invalidSetting(
+    `Cannot start: \`${inherited}\` must be an own field, as \`cluster\` is, got an inherited one. ` +
+      "Pass a plain object, and check that it names the directory that has your data.",
+  );
 }
 
 const URL_WITH_CREDENTIALS = /:\/\/[^"]*@/;
@@ -105,7 +120,7 @@ interface Placement {
 
 /** Returns a member's addresses. Throws a `StartFailure` if they or `dataDir` are invalid. */
 export function checkPlacement(options: MemberOptions | DiscoveringMemberOptions): Placement {
-  const { dataDir, id, listen } = options;
+  const { id, listen } = options;
   // Errors quote these options.
   for (const [name, value] of Object.entries(options)) {
     if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
@@ -122,8 +137,6 @@ export function checkPlacement(options: MemberOptions | DiscoveringMemberOptions
   if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
     throw invalidSetting(describeMissingAddress(options, cluster));
   }
-  if (options.storage && typeof options.storage.open !== "function") throw invalidSetting(INVALID_STORAGE);
-  if (dataDir === "") throw invalidSetting("dataDir must be a directory path, got an empty string.");
   return { address, bound, cluster };
 }
 
@@ -135,7 +148,7 @@ function describeMissingAddress(
   if (options.join) return "A joining node must set address to its own host:port.";
   const ids = `one of ${[...cluster.keys()].join(", ")} (this process's entry in cluster)`;
   if (id === undefined) return `Either address must be this process's host:port, or id must be ${ids}.`;
-  return `id must be ${ids}, got ${typeof id === "string" ? `the string "${id}"` : id}.`;
+  return `id must be ${ids}, got ${id}.`;
 }
 
 export function invalidSetting(message: string): StartFailure {
@@ -145,7 +158,7 @@ export function invalidSetting(message: string): StartFailure {
 export function membersById(cluster: MemberOptions["cluster"]): ReadonlyMap<NodeId, Address> {
   const offset = Array.isArray(cluster) ? 1 : 0;
   const members: ReadonlyMap<NodeId, Address> = isInstance(cluster, Map) ? cluster : new Map(
-    Object.entries(typeof cluster === "object" ? cluster ?? {} : {}).map(([key, at]) => [Number(key) + offset, at]),
+    Object.entries(cluster).map(([key, at]) => [Number(key) + offset, at]),
   );
   const addresses = [...members.values()];
   if (addresses.length === 0 || addresses.some((address) => typeof address !== "string")) {

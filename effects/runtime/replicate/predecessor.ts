@@ -4,12 +4,11 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { systemClock, wait } from "../../base/clock/clock.ts";
-import { adaptStorage } from "../node/contract/later_members.ts";
 import { errorLogger } from "../../base/logging/writers.ts";
 import { mayWait } from "../start_node.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { JobOptions, MemberOptions } from "./member_options.ts";
+import type { MemberOptions } from "./member_options.ts";
 
 /** With the default `jobGraceMs`. A longer one extends it. */
 const MAX_PREDECESSOR_MS = 30_000;
@@ -28,7 +27,7 @@ const PORT_IN_USE = /in use|EADDRINUSE|os error 10048/i;
 export function waitingForPredecessor(
   storage: Storage,
   transport: Transport,
-  options: Omit<MemberOptions, "id"> & JobOptions,
+  options: Omit<MemberOptions, "id">,
   signal: AbortSignal | undefined,
 ): { readonly storage: Storage; readonly transport: Transport } {
   const { clock = systemClock, jobGraceMs = 0, logger = errorLogger } = options;
@@ -54,7 +53,7 @@ export function waitingForPredecessor(
   }
   return {
     storage: {
-      peekIdentity: adaptStorage(storage).peekIdentity?.bind(storage),
+      peekIdentity: storage.peekIdentity?.bind(storage),
       open: (repair) =>
         whenFree(
           () => storage.open(repair),

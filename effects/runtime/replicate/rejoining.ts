@@ -12,14 +12,8 @@ import { type ClusterMember, MONITORS, type Start } from "./member.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { SignalWatch } from "./signals.ts";
 import { StoreError, type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
-import { CALLBACK } from "../../base/options/common_rows.ts";
-import { plainOptions } from "../../base/options/decode.ts";
 
 type Starter<Handle> = (start: Start) => Promise<Handle>;
-
-const PLAIN_FIELD: PropertyDescriptor = { configurable: true, enumerable: true, writable: true };
-
-const REQUEST_OPTIONS = { idempotencyKey: {}, result: CALLBACK, signal: {} };
 
 export class Rejoining<Handle extends ClusterMember> {
   /** Called with each member after the first, before it has applied anything. */
@@ -95,15 +89,9 @@ export class Rejoining<Handle extends ClusterMember> {
       await current().close();
       await this.#stopped.catch(() => {});
     };
-    let stub: ClusterMember["node"] | undefined;
     const member: ClusterMember = {
       get node() {
-        return stub ?? current().node;
-      },
-      // Programs' tests assign a stub, and later the real node again.
-      set node(node) {
-        if (this !== handle) Object.defineProperty(this, "node", { ...PLAIN_FIELD, value: node }); // a derived object
-        else stub = node === current().node ? undefined : node;
+        return current().node;
       },
       get isLeader() {
         return current().isLeader;
@@ -112,8 +100,7 @@ export class Rejoining<Handle extends ClusterMember> {
       close,
       [Symbol.asyncDispose]: close,
     };
-    const handle = Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
-    return handle;
+    return Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
   }
 
   /** Sends a request, and repeats it in the next member if it had no effect because this one gave way. */
@@ -132,7 +119,7 @@ export class Rejoining<Handle extends ClusterMember> {
       const remainingMs = (): number => startedAt + timeoutMs - this.#clock.now();
       await withAnySignal([ended, signal], (stop) => wait(remainingMs(), this.#clock, stop));
       if (this.#current !== member && remainingMs() > 0) {
-        return await this.request({ ...plainOptions(options, REQUEST_OPTIONS), timeoutMs: remainingMs() }, send);
+        return await this.request({ ...options, timeoutMs: remainingMs() }, send);
       }
       throw (ended.aborted && this.#current === member) || signal?.aborted
         ? error

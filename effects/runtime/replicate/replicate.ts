@@ -2,18 +2,18 @@
 import * as E from "fp-ts/lib/Either.js";
 import { JOB_PRIORITY_BONUS } from "../../../core/priority.ts";
 import { errorLogger } from "../../base/logging/writers.ts";
-import type { LeaseOptions } from "../node/contract/settings.ts";
+import { FUNCTION } from "../../base/options/types.ts";
+import { NO_OPTIONS } from "../node/contract/request_options.ts";
 import { attemptNow } from "../../base/problem.ts";
-import { storeOptions } from "./inherited_options.ts";
 import { JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
-import { type GivenJobOptions, invalidSetting } from "./member_options.ts";
+import { decodeMemberOptions, invalidSetting, MEMBER_OPTIONS } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import type { SaveWindow } from "./save_window.ts";
 import { type DispatchOptions, type ReplicateOptions, Store } from "./store.ts";
 import type { Shown } from "./store_view.ts";
 import { ENTRIES_PER_SNAPSHOT } from "./store_machine.ts";
-import type { StoreRequestOptions } from "./store_request.ts";
+import { type StoreRequestOptions, withOptions } from "./store_request.ts";
 import { bindContext } from "../../base/async_context.ts";
 
 /**
@@ -84,7 +84,7 @@ export type StoreJob<State, Action> = (
  * @category Start here
  */
 export async function replicate<State, Action>(
-  options: ReplicateOptions<NoInfer<State>> & LeaseOptions & GivenJobOptions,
+  options: ReplicateOptions<NoInfer<State>>,
   reducer: (state: State, action: Action) => State,
   initialState: State,
   job?: StoreJob<NoInfer<State>, NoInfer<Action>>,
@@ -93,10 +93,9 @@ export async function replicate<State, Action>(
   if (job !== undefined && typeof job !== "function") {
     throw invalidSetting(`job must be a function, got ${typeof job}.`);
   }
-  options = storeOptions(options);
-  const { migrate } = options;
-  if (migrate !== undefined && (typeof migrate !== "function" || !options.appVersion)) {
-    throw invalidSetting("migrate must be a function, and needs an appVersion of at least 1.");
+  options = decodeMemberOptions(options, { ...MEMBER_OPTIONS, migrate: FUNCTION });
+  if (options.migrate !== undefined && !options.appVersion) {
+    throw invalidSetting("migrate needs an appVersion of at least 1.");
   }
   const latestRun = new LatestRun();
   let store: Store | undefined;
@@ -110,9 +109,10 @@ export async function replicate<State, Action>(
     get state() {
       return members.current.state;
     },
-    dispatch: (action: Action, options: DispatchOptions = {}) =>
-      members.request(options, (store, options) => store.dispatch(action, options)),
-    read: (options = {}) => members.request(options, (store, options) => store.read(options)),
+    dispatch: (action: Action, given: DispatchOptions = NO_OPTIONS) =>
+      withOptions(given, (options) => members.request(options, (store, options) => store.dispatch(action, options))),
+    read: (given = NO_OPTIONS) =>
+      withOptions(given, (options) => members.request(options, (store, options) => store.read(options))),
     subscribe(listener) {
       listener = bindContext(listener); // here, because a later member subscribes from another context
       const subscription = { listener, unsubscribe: members.current.subscribe(listener) };
@@ -163,7 +163,7 @@ async function startStore<State, Action>(
   if (isEphemeral) void node.notifyLeadership({ type: "EphemeralStoreAdded" });
   const respite = node.newRespite();
   const runner: JobRunner | undefined = job && new JobRunner(node, {
-    run: (signal, fence, leading, saving) => job(signal, fence, handle({ leading, saving, signal })),
+    run: (signal, fence, leading, saving) => job(signal, fence, checkingOptions(handle({ leading, saving, signal }))),
     fenceBase: { get: () => store.machine.fenceBase, propose: (base, signal) => store.proposeFenceBase(base, signal) },
     latestRun,
     priorityBonus: JOB_PRIORITY_BONUS,
@@ -191,4 +191,14 @@ async function startStore<State, Action>(
         store.view.subscribe(leading ? bindContext(listener) : listener, leading),
     });
   }
+}
+
+/** Makes the handle of a job's run check the options of its requests, as the program's handle does. */
+function checkingOptions<State, Action>(store: ReplicatedStore<State, Action>): ReplicatedStore<State, Action> {
+  const { dispatch, read } = store;
+  return Object.assign(store, {
+    dispatch: (action: Action, given: DispatchOptions = NO_OPTIONS) =>
+      withOptions(given, (options) => dispatch(action, options)),
+    read: (given: StoreRequestOptions = NO_OPTIONS) => withOptions(given, read),
+  });
 }

@@ -1,12 +1,10 @@
 // Leader election for a job: runs it in one process of a cluster.
-import type { LeaseOptions } from "../node/contract/settings.ts";
 import { FenceMachine } from "./fence.ts";
-import { jobOptions } from "./inherited_options.ts";
 import { type Job, JobRunner, LatestRun } from "./job.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
 import {
+  decodeMemberOptions,
   type DiscoveringMemberOptions,
-  type GivenJobOptions,
   invalidSetting,
   type MemberOptions,
 } from "./member_options.ts";
@@ -52,11 +50,11 @@ export type LeaderJob = (signal: AbortSignal, fence: number) => unknown;
  * @category Start here
  */
 export async function runOnLeader(
-  options: (MemberOptions | DiscoveringMemberOptions) & LeaseOptions & GivenJobOptions,
+  options: MemberOptions | DiscoveringMemberOptions,
   job: LeaderJob,
 ): Promise<ClusterMember> {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
-  options = jobOptions(options);
+  options = decodeMemberOptions(options);
   const latestRun = new LatestRun();
   return (await Rejoining.start(options, (start) => startJobMember(options, job, latestRun, start))).handle({});
 }

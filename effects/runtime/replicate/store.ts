@@ -14,9 +14,9 @@ import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clo
 import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { counterOf } from "../../base/logging/recurring.ts";
+import { NODE_DEFAULTS } from "../node/contract/option_table.ts";
 import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import type { MemberStatus, ProposalRejected, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
-import { requestLimitsOf } from "../node/contract/settings.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
 import { isInstance } from "../../base/realm.ts";
@@ -30,7 +30,6 @@ import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.t
 import { Migration } from "./migration.ts";
 import { FENCE_WRITER, formatOf, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
 import {
-  checkTimeout,
   isPermanent,
   type Outcome,
   reducerError,
@@ -140,6 +139,7 @@ export class Store {
   #logger: Logger;
   readonly #reducer: (state: unknown, action: unknown) => unknown;
   readonly #stopped = new AbortController();
+  readonly #limits: { readonly maxCommandBytes: number; readonly maxWaiting: number };
   readonly #retries: RetryContext;
   readonly #legacy: LegacyActions;
   #node!: StoreNode;
@@ -180,6 +180,8 @@ export class Store {
   ) {
     const { appVersion = 0, clock = systemClock, random = systemRandom } = options;
     this.#options = options;
+    const { maxCommandBytes = NODE_DEFAULTS.maxCommandBytes, maxWaiting = NODE_DEFAULTS.maxWaiting } = options;
+    this.#limits = { maxCommandBytes, maxWaiting };
     this.#appVersion = appVersion;
     this.#clock = clock;
     this.#logger = logger;
@@ -285,7 +287,7 @@ export class Store {
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { idempotencyKey: key, result, signal, timeoutMs = this.#retries.timeoutMs } = options;
-      const json = this.#validate(action, key, timeoutMs);
+      const json = this.#validate(action, key);
       if (leading?.aborted) throw runEnded(false);
       if (signal?.aborted || this.#isClosing || this.#stopped.signal.aborted) {
         throw storeError(rejection("Aborted"), "write", false);
@@ -352,12 +354,8 @@ export class Store {
   }
 
   /** Returns the action's JSON, which it needs only to be compared under a key. Throws a `StoreError`. */
-  #validate(action: unknown, key: string | undefined, timeoutMs: number): string | null {
-    const { maxCommandBytes, maxWaiting } = requestLimitsOf(this.#options);
-    checkTimeout(timeoutMs);
-    if (key !== undefined && (typeof key !== "string" || key === "" || key.length > 128)) {
-      throw new StoreError("InvalidRequest", "idempotencyKey must be a string of 1 to 128 characters.");
-    }
+  #validate(action: unknown, key: string | undefined): string | null {
+    const { maxCommandBytes, maxWaiting } = this.#limits;
     if (this.#requests.size >= maxWaiting) {
       const message = `The pending actions are at maxWaiting (${maxWaiting}).`;
       throw storeError({ ...rejection("Overloaded"), message }, "write", false);
@@ -638,7 +636,7 @@ export class Store {
 
   /** A UTF-16 code unit takes up to three bytes. */
   #maxPartLength(): number {
-    const { maxCommandBytes } = requestLimitsOf(this.#options);
+    const { maxCommandBytes } = this.#limits;
     return Math.max(2, Math.min(MAX_PART_LENGTH, Math.floor((maxCommandBytes - MAX_HEADER_BYTES) / 3)));
   }
 

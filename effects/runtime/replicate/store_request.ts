@@ -3,6 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
+import { type OptionTable } from "../../base/options/decode.ts";
+import { DURATION, FUNCTION, SIGNAL } from "../../base/options/types.ts";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
@@ -10,6 +12,7 @@ import type { ProposeError, RequestOptions, Status, WhyRejected } from "../node/
 import { Problem, reasonOf, recognizeAcrossCopies } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
 import { nodesInWords } from "../../base/words.ts";
+import { IDEMPOTENCY_KEY, requestOptions } from "../node/contract/request_options.ts";
 import { NotJson } from "./frozen_json.ts";
 import type { CallerContext } from "../../base/async_context.ts";
 
@@ -112,9 +115,21 @@ export function isPermanent(error: ProposeError): boolean {
   return error.type === "Rejected" && PERMANENT.has(error.reason);
 }
 
-export function checkTimeout(timeoutMs: number): void {
-  if (typeof timeoutMs === "number" && timeoutMs > 0) return;
-  throw new StoreError("InvalidRequest", `timeoutMs must be a positive number, got ${timeoutMs}.`);
+/** `dispatch` and `read` both accept all of these names. */
+const STORE_REQUEST_OPTIONS: OptionTable = {
+  timeoutMs: DURATION,
+  signal: SIGNAL,
+  idempotencyKey: IDEMPOTENCY_KEY,
+  result: FUNCTION,
+};
+
+/** Sends a request with the options as a plain object, or rejects with a `StoreError` if one is invalid. */
+export function withOptions<Options extends object, A>(
+  given: Options,
+  send: (options: Options) => Promise<A>,
+): Promise<A> {
+  const options = E.tryCatch(() => requestOptions(given, STORE_REQUEST_OPTIONS), reasonOf);
+  return E.isRight(options) ? send(options.right) : Promise.reject(new StoreError("InvalidRequest", options.left));
 }
 
 /** Calls `send` until it succeeds. A write must use the same idempotency key on every call. */
@@ -124,7 +139,6 @@ export async function withRetries<A>(
   { signal, timeoutMs = context.timeoutMs }: StoreRequestOptions,
   send: (options: RequestOptions) => Promise<Either<ProposeError, A>>,
 ): Promise<A> {
-  checkTimeout(timeoutMs);
   const { clock, stopped } = context;
   let deadline = clock.now() + timeoutMs;
   let isUncertain = false;

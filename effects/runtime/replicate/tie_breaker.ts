@@ -11,6 +11,7 @@ import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";
 import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
+import { decodeMemberOptions } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
 import {
   ENTRIES_PER_SNAPSHOT,
@@ -19,11 +20,10 @@ import {
   StoreMachine,
   type StoreReply,
 } from "./store_machine.ts";
-import { decodeNodeOptions, MEMBER_OPTIONS } from "../node/contract/option_table.ts";
 
 /** Starts a tie-breaker. Rejects with a `StartFailure` if its node cannot start. */
 export async function startTieBreaker(options: MemberOptions | DiscoveringMemberOptions): Promise<ClusterMember> {
-  options = decodeNodeOptions(options, MEMBER_OPTIONS);
+  options = decodeMemberOptions(options);
   return (await Rejoining.start(options, (start) => startVoter(options, start))).handle({});
 }
 

@@ -35,8 +35,6 @@ export interface SessionLimits {
   readonly rememberMs?: number;
   /** At this many sessions and keys, new ones are rejected until old ones expire. Default: 200,000. */
   readonly max?: number;
-  /** @deprecated Use `max`. */
-  readonly most?: number;
   /**
    * The maximum total size of cached replies in bytes. Beyond it the oldest are dropped: a retry is still not applied again,
    * but fails with `Unknown`. The leader's value applies. Default: 64 MiB.
@@ -101,7 +99,7 @@ export class Sessions {
 
   constructor(limits: Partial<SessionLimits> = {}, time: LogTime = new LogTime()) {
     const { entries = SESSION_LIMITS.entries, sessions = SESSION_LIMITS.sessions } = limits;
-    this.#limits = { entries, sessions, max: limits.max ?? limits.most ?? DEFAULT_MAX_SESSIONS };
+    this.#limits = { entries, sessions, max: limits.max ?? DEFAULT_MAX_SESSIONS };
     this.#time = time;
   }
 

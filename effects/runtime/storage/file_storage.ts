@@ -3,7 +3,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import type { Disk } from "../../base/disk/disk.ts";
-import { method, withoutCollisions } from "../own_fields.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { implementing, NON_NEGATIVE } from "../../base/options/types.ts";
 import { Folder } from "./folder.ts";
 import { LOCK, openFolder } from "./open_folder.ts";
 import { isBeingSetAside, planSetAside, type ResettableStorage, SET_ASIDE } from "./set_aside.ts";
@@ -23,6 +24,13 @@ export interface FileStorageOptions {
   /** Used to yield to the event loop while reading a snapshot. Default: the system clock. */
   readonly clock?: Clock;
 }
+
+const OPTION_TABLE: OptionTable<FileStorageOptions> = {
+  disk: implementing("a Disk, such as memoryDisk()", "open"),
+  segmentBytes: NON_NEGATIVE,
+  recordBytes: NON_NEGATIVE,
+  clock: implementing("a Clock, such as new SimulatedClock()", "soon"),
+};
 
 /**
  * Returns a storage in the directory `folder`, which is created on first open.
@@ -48,8 +56,11 @@ export interface FileStorageOptions {
  * @category Running a node
  */
 export function fileStorage(folder: string, options: FileStorageOptions = {}): Storage {
-  const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = options;
-  const place = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(adaptDisk(disk), folder);
+  const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = decodeOrThrow(
+    options,
+    OPTION_TABLE,
+  );
+  const place = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const storage: ResettableStorage = {
     open: (repair) =>
@@ -59,9 +70,4 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
     [SET_ASIDE]: (plan) => planSetAside(place, LOCK, plan),
   };
   return storage;
-}
-
-/** `space` was added after users could implement a disk, so it may be a field of their own. */
-function adaptDisk(disk: Disk): Disk {
-  return withoutCollisions(disk, { space: method });
 }

@@ -4,7 +4,6 @@ export {
   type Filter,
   GOOD_CONDITIONS,
   type LinkConditions,
-  type Mishaps,
   type NetworkFaults,
   type Parcel,
   type Where,

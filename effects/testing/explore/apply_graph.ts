@@ -6,7 +6,6 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
-import { adaptMachine } from "../../runtime/node/contract/later_members.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import { seededRandom } from "../../base/random/random.ts";
 import { position } from "../../replay/checks/invariants/entries.ts";
@@ -139,7 +138,7 @@ async function applyEntries<Command, Reply, Query, Answer>(
   const made: Reply[] = [];
   let start = 0;
   for (const [i, command] of commands.entries()) {
-    const endsBatch = adaptMachine(machine).endsBatch?.(command);
+    const endsBatch = machine.endsBatch?.(command);
     if (!endsBatch && i < commands.length - 1) continue;
     const { index } = endsBatch ? given[i] : entries[entries.length - 1];
     made.push(...await machine.apply({ commands: commands.slice(start, i + 1), index, records: () => [] }));

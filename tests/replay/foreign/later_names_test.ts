@@ -74,7 +74,7 @@ function readingOf(text: string): unknown {
 }
 
 async function laterNames(): Promise<ReadonlySet<string>> {
-  const text = await Deno.readTextFile(new URL("../../compat/names/log-fields-abd4f89d.txt", import.meta.url));
+  const text = await Deno.readTextFile(new URL("log-fields-abd4f89d.txt", import.meta.url));
   const released = new Map(text.trim().split("\n").map((line) => line.split(" ")).map(([key, ...all]) => [key, all]));
   const later = Object.entries(NAMES).flatMap(([key, all]) => [...all].filter((n) => !released.get(key)?.includes(n)));
   return new Set([...later, ...Object.values(LATER_NAMES).flatMap((all) => [...all]), "raftfold"]);

@@ -77,7 +77,7 @@ Deno.test("invalid input is reported with its line and cause", () => {
       [[first, '{"node":1}'], "log:2: expected a header such as"],
       [[first, CAMPAIGN, first], "log:3: another log begins here"],
       [['{"nodes":[1],"options":{"prevote":true}}'], '"options.prevote" is invalid: options has no such field'],
-      [['{"nodes":[1],"options":{"electionTick":1}}'], "electionTick must be greater than heartbeatTick"],
+      [['{"nodes":[1],"options":{"electionTick":1}}'], "`electionTick` must be greater than heartbeatTick"],
       [['{"nodes":3}'], '"nodes" must be an array of node ids'],
       [['{"voters":[1,2,3]}'], "log:1: expected a header such as"],
       [

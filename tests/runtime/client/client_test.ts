@@ -259,8 +259,7 @@ Deno.test("invalid options are rejected before anything is sent", async () => {
 });
 
 Deno.test("connect() throws for invalid URLs", () => {
-  const text = "http://127.0.0.1:8001" as unknown as readonly string[];
-  for (const nodes of [text, [], ["127.0.0.1:8001"], ["localhost:8001"], ["http://"], ["http://a/?b"]]) {
+  for (const nodes of [[], ["127.0.0.1:8001"], ["localhost:8001"], ["http://"], ["http://a/?b"]]) {
     assertThrows(() => connect({ nodes, codec }), Error, "Cannot connect");
   }
 });

@@ -123,7 +123,7 @@ Deno.test("a watch ends with Rejected on a permanent error", async () => {
   const client = served.client({ token: "secret" });
   const [invalid] = await served.cluster.waitFor(collectUntil(client, { after: -1 }, () => false));
   assert(invalid.type === "Rejected", invalid.type);
-  assertStringIncludes(invalid.message, "log index");
+  assertStringIncludes(invalid.message, "`after` must be a non-negative integer");
   const waiting = collectUntil(client, {}, () => false);
   await served.cluster.clock.advance(100);
   client.close();

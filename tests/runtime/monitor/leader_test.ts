@@ -65,14 +65,3 @@ Deno.test("a read without a majority times out with the cause and the remedy", a
   }
   await world.run(leader.close());
 });
-
-Deno.test("a program's own settings with the names of later options are logged and ignored", async () => {
-  for (const monitor of [true, "datadog", { token: "secret" }]) {
-    const world = simulatedWorld(1);
-    const own: object = { monitor, onLeaderChange: "log", fastFailover: "never" };
-    const store = await world.run(replicate({ ...own, ...world.options(1) }, add, 0));
-    assertEquals(await world.run(store.dispatch(1)), 1);
-    assertEquals(world.errors.map((line) => /`(\w+)` is ignored/.exec(line)?.[1]), Object.keys(own));
-    await world.run(store.close());
-  }
-});

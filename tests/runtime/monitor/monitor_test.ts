@@ -112,10 +112,10 @@ describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env
       ["0.0.0.0:0", "could download the data"],
       [{ listen, readToken: "reader" }, "`readToken` requires `token`"],
       [{ listen, token: "" }, "must not be empty"],
-      [{ listen, token: null }, "`token` must be a string"],
+      [{ listen, token: null }, "`monitor.token` must be a string"],
       [{ listen, token: "secret", readToken: "secret" }, "must differ"],
       [{ listen, advertise: "nowhere" }, "`advertise` must be"],
-      [{ listen, tls: {} }, "tls.ca must be"],
+      [{ listen, tls: {} }, "`monitor.tls.ca` must be"],
     ];
     for (const [monitor, message] of mistakes) {
       const options = { ...simulatedWorld(1).options(1), monitor: monitor as MonitorOptions };

@@ -56,11 +56,11 @@ landingTest("during jobGraceMs, a process with a higher priority waits too", asy
 });
 
 for (
-  const [jobGraceMs, expectedMs] of [[undefined, 5_000], [0, 0], [800, 800], [20_000, 20_000], ["own", 5_000]] as const
+  const [jobGraceMs, expectedMs] of [[undefined, 5_000], [0, 0], [800, 800], [20_000, 20_000]] as const
 ) {
   Deno.test(`with a jobGraceMs of ${jobGraceMs}, close reports a run after ${expectedMs} ms and continues`, async () => {
     const { clock, closeAll, errors, leader, run } = await setUp(50_000, { jobGraceMs });
-    assertEquals(errors.splice(0).length, jobGraceMs === "own" ? 3 : 0);
+    assertEquals(errors, []);
     const startedAt = clock.now();
     await run(leader.close());
     const lateMs = clock.now() - startedAt - expectedMs;

@@ -271,7 +271,7 @@ describe("replicate", () => {
     const { ids, options, run } = simulatedWorld(3);
     const peers = ids.map((id) => `n${id}:1`);
     const sums = await run(Promise.all(ids.map(async (id) => {
-      const own = options(id);
+      const { id: _id, cluster: _cluster, ...own } = options(id);
       return (await replicate({ ...own, ...await discoverCluster({ ...own, peers }) }, add, 0)).dispatch(1);
     })));
     assertEquals(sums.sort(), [1, 2, 3]);

@@ -247,7 +247,7 @@ describe("runOnLeader", () => {
 
   it("explains invalid options", async () => {
     const cluster = ["127.0.0.1:1", "127.0.0.1:2"];
-    await assertRejects(() => runOnLeader({ id: 0, cluster }, () => {}), StartFailure, "id must be one of 1, 2");
+    await assertRejects(() => runOnLeader({ id: 0, cluster }, () => {}), StartFailure, "`id` must be a positive");
     await assertRejects(() => runOnLeader({ id: 1, cluster: [] }, () => {}), StartFailure, "cluster must be a list");
     await assertRejects(() => runOnLeader({ id: 3, cluster, join: true }, () => {}), StartFailure, "must set address");
   });

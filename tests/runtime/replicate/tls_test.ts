@@ -94,7 +94,7 @@ testsThatNeed("read")("no error contains a private key, in any form or option", 
 
 testsThatNeed("read")("no error contains the password of a URL that is given as an address", async () => {
   const url = "redis://app:hunter2@127.0.0.1:6379";
-  const mistakes: readonly object[] = [{ cluster: url }, { cluster: [url] }, { address: url }, { listen: url }];
+  const mistakes: readonly object[] = [{ cluster: [url] }, { address: url }, { listen: url }];
   for (const mistake of mistakes) {
     const options = { id: 1, cluster: ["127.0.0.1:0"], storage: memoryStorage(), ...mistake };
     const { message } = await assertRejects(() => replicate(options, add, 0), StartFailure);
@@ -107,11 +107,10 @@ testsThatNeed("read")("an unset tls field is reported as unset, not as a missing
   const mistakes: readonly (readonly [object, string])[] = [
     [{ tls: { ca: pem, cert: pem, key: undefined } }, "tls.key"],
     [{ tls: { ca: pem, cert: "", key: pem } }, "tls.cert"],
-    [{ tls: null }, "tls.ca"],
-    [{ tls: false }, "tls.ca"],
+    [{ tls: {} }, "tls.ca"],
   ];
   for (const [mistake, name] of mistakes) {
     const options = { id: 1, cluster: ["127.0.0.1:0"], storage: memoryStorage(), ...mistake };
-    await assertRejects(() => replicate(options, add, 0), StartFailure, `${name} must be a path or PEM text`);
+    await assertRejects(() => replicate(options, add, 0), StartFailure, `\`${name}\` must be a path or PEM text`);
   }
 });

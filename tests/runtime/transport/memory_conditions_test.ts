@@ -8,9 +8,9 @@ Deno.test("a fully overridden rule is discarded", () => {
     conditions.set({ maxDelayMs: i }, { from: 1 });
     conditions.set({ maxDelayMs: i }, { to: 1 });
   }
-  assertEquals([conditions.size, conditions.of(1, 2).mostDelayMs, conditions.of(2, 1).mostDelayMs], [2, 100, 100]);
+  assertEquals([conditions.size, conditions.of(1, 2).maxDelayMs, conditions.of(2, 1).maxDelayMs], [2, 100, 100]);
   conditions.set({ maxDelayMs: 7, loss: 0.5 }, {});
-  assertEquals([conditions.size, conditions.of(1, 2).mostDelayMs], [1, 7]);
+  assertEquals([conditions.size, conditions.of(1, 2).maxDelayMs], [1, 7]);
 });
 
 Deno.test("a partly overridden rule keeps its other settings and links", () => {
@@ -20,8 +20,8 @@ Deno.test("a partly overridden rule keeps its other settings and links", () => {
   conditions.set({ loss: 0.3 }, { from: 1, to: 2 });
   conditions.set({ loss: 0.4 }, { to: 3 });
   const of = (from: number, to: number): readonly number[] => {
-    const { loss, mostDelayMs } = conditions.of(from, to);
-    return [loss, mostDelayMs];
+    const { loss, maxDelayMs } = conditions.of(from, to);
+    return [loss, maxDelayMs];
   };
   assertEquals([of(1, 2), of(1, 3), of(1, 4), of(2, 3), of(2, 4)], [[0.3, 5], [0.4, 5], [0.2, 5], [0.4, 0], [0, 0]]);
   assertEquals(conditions.size, 4);

@@ -1,6 +1,9 @@
 // The `monitor` option of a node.
+import { isOptionsObject } from "../../../../core/arguments/option_check.ts";
+import { type OptionTable } from "../../../base/options/decode.ts";
+import { BOOLEAN, type OptionType, required, STRING, STRINGS } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
-import type { TlsFiles } from "../../transport/tls/tls_tcp.ts";
+import { TLS_FILES, type TlsFiles } from "../../transport/tls/tls_tcp.ts";
 
 /** A token, a file whose first line is the token (reloaded when it changes), or an environment variable. */
 export type TokenSource = string | { readonly file: string } | { readonly env: string };
@@ -32,3 +35,30 @@ export interface MonitorOptions {
   /** Serves HTTPS, which must then be set on every node. Changed files are reloaded. Default: plain HTTP. */
   readonly tls?: TlsFiles;
 }
+
+export const TOKEN_SOURCE: OptionType = {
+  name: "a string, { file: path } or { env: name }",
+  is: (source) => [source, Object(source).file, Object(source).env].some(STRING.is),
+  isSecret: true,
+  fields: { file: STRING, env: STRING },
+};
+
+const LISTEN: OptionType = {
+  name: 'a "host:port" such as "127.0.0.1:9001"',
+  is: (value) => typeof value === "string" && /^[^\s/@]*:\d+$/.test(value),
+};
+
+export const MONITOR: OptionType = {
+  name: `${LISTEN.name}, or an object with one as \`listen\``,
+  is: (value) => LISTEN.is(value) || isOptionsObject(value),
+  fields: {
+    listen: required(LISTEN),
+    advertise: STRING,
+    token: TOKEN_SOURCE,
+    readToken: TOKEN_SOURCE,
+    insecure: BOOLEAN,
+    hosts: STRINGS,
+    origins: STRINGS,
+    tls: TLS_FILES,
+  } satisfies OptionTable<MonitorOptions>,
+};

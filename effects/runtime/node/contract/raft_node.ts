@@ -376,8 +376,6 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   close(options?: {
     /** Whether a leader first transfers leadership, which spares the cluster an election timeout. Default: true. */
     readonly transferLeadership?: boolean;
-    /** @deprecated Use `transferLeadership`. */
-    readonly handOver?: boolean;
   }): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;

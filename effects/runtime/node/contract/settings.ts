@@ -19,16 +19,15 @@ import type { Transport } from "../../transport/transport.ts";
 import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import { type OptionTable, withDefaults } from "../../../base/options/decode.ts";
-import { formatValue } from "../../../base/options/format_value.ts";
-import { NODE_SETTINGS } from "./option_table.ts";
+import { formatValue } from "../../../../core/arguments/format_value.ts";
+import { NODE_DEFAULTS } from "./option_table.ts";
 
 /**
  * The options of `startNode`.
  *
  * @category Running a node
  */
-export interface NodeSettings<Command, Reply, Query, Answer> {
+export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOptions {
   /** The node's id: a positive integer that no other node of the cluster ever uses. */
   readonly id: NodeId;
   /**
@@ -136,17 +135,18 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly skipEntries?: readonly number[];
   /** The maximum number of pending proposals, and of pending reads. Default: 100,000. */
   readonly maxWaiting?: number;
-  /** @deprecated Use `maxWaiting`. */
-  readonly mostWaiting?: number;
   /** The maximum size of an encoded command in bytes, up to 60 MiB. Default: 8 MiB. */
   readonly maxCommandBytes?: number;
-  /** @deprecated Use `maxCommandBytes`. */
-  readonly mostCommandBytes?: number;
+  /**
+   * Whether the node stops if replaying its log gives another state than before the restart, instead of only reporting it.
+   * It stops before it serves that state, so the old code can still undo a changed rule. But if `apply` is not
+   * deterministic, no node can restart. See `docs/reference/integrity.md`. Default: false.
+   */
+  readonly strictReplay?: boolean;
 }
 
-// A type of its own, because a new field would break values of the type `Required<NodeSettings>`.
 /**
- * A further option of `runOnLeader`, `replicate` and `startNode`.
+ * The option of a node that decides when its lease for leader work ends.
  *
  * @category Running a node
  */
@@ -160,23 +160,6 @@ export interface LeaseOptions {
   readonly leaseEndsOnDisconnect?: boolean;
 }
 
-/**
- * A further option of `startNode`.
- *
- * @internal
- */
-export type ReplayOptions = {
-  /**
-   * Whether the node stops if replaying its log gives another state than before the restart, instead of only reporting it.
-   * It stops before it serves that state, so the old code can still undo a changed rule. But if `apply` is not
-   * deterministic, no node can restart. See `docs/reference/integrity.md`. Default: false.
-   *
-   * It must be a boolean. Any other value is taken for a program's own field of this name, and is logged and ignored.
-   */
-  // deno-lint-ignore no-explicit-any
-  readonly strictReplay?: any;
-};
-
 /** The settings that have no default. */
 type WithoutDefault =
   | "address"
@@ -189,13 +172,12 @@ type WithoutDefault =
   | "tracer";
 
 /** The settings that are converted to another type or name. */
-type Converted = "cluster" | "compaction" | "mostCommandBytes" | "mostWaiting" | "peers";
+type Converted = "cluster" | "compaction" | "peers";
 
 /** Settings with defaults and derived values filled in. */
 export interface CompleteSettings<Command, Reply, Query, Answer>
   extends
     Required<Omit<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault | Converted>>,
-    Required<LeaseOptions>,
     Pick<NodeSettings<Command, Reply, Query, Answer>, WithoutDefault> {
   readonly cluster: ReadonlyMap<NodeId, Address>;
   readonly peers: ReadonlyMap<NodeId, Address>;
@@ -210,37 +192,24 @@ export interface CompleteSettings<Command, Reply, Query, Answer>
   readonly maxBacklogBytes: number;
   /** See `CompactionParts.historyBytes`. */
   readonly historyBytes: number;
-  /** See `ReplayOptions`. */
-  readonly strictReplay: boolean;
 }
-
-/** The settings that have a default in the table. */
-type Defaulted = {
-  [Name in keyof typeof NODE_SETTINGS]: typeof NODE_SETTINGS[Name] extends { default: unknown } ? Name : never;
-}[keyof typeof NODE_SETTINGS];
 
 /** Fills in the defaults. */
 export function completeSettings<Command, Reply, Query, Answer>(
-  settings: NodeSettings<Command, Reply, Query, Answer> & LeaseOptions,
-  strictReplay = false,
+  settings: NodeSettings<Command, Reply, Query, Answer>,
 ): CompleteSettings<Command, Reply, Query, Answer> {
-  type Given = typeof settings;
-  const table: OptionTable<Given> = NODE_SETTINGS;
-  const filled = withDefaults(settings, table) as Given & Required<Pick<Given, Defaulted>>;
-  const { electionMs, memoryBytes = containerMemory() } = filled;
+  const given = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
+  const filled = { ...settings, ...NODE_DEFAULTS, ...given };
+  const { electionMs, maxCommandBytes, memoryBytes = containerMemory() } = filled;
   // An `electionMs` from 150 to 200 would otherwise be rounded up to 200.
   const { heartbeatMs = electionMs >= 150 ? Math.min(100, electionMs / 2) : 100 } = settings;
   const shares = memoryShares(memoryBytes);
-  const { maxCommandBytes, maxWaiting } = requestLimitsOf(settings);
   return {
     maxQueuedBytes: Math.max(shares.queued, 2 * maxCommandBytes),
     maxBacklogBytes: shares.backlog,
     historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
 
     ...filled,
-    strictReplay,
-    maxWaiting,
-    maxCommandBytes,
     cluster: addressesOf(settings.cluster),
     memoryBytes,
     compaction: compactionLimits(shares.log, settings.compaction),
@@ -249,16 +218,6 @@ export function completeSettings<Command, Reply, Query, Answer>(
     tickMs: heartbeatMs,
     electionTick: Math.ceil(electionMs / heartbeatMs - 1e-9), // the margin absorbs floating-point error
     waits: waitsOf(electionMs),
-  };
-}
-
-/** The limits on requests, under their current or their former names. */
-export function requestLimitsOf(
-  settings: Pick<NodeSettings<never, never, never, never>, `${"max" | "most"}${"CommandBytes" | "Waiting"}`>,
-): { readonly maxCommandBytes: number; readonly maxWaiting: number } {
-  return {
-    maxCommandBytes: settings.maxCommandBytes ?? settings.mostCommandBytes ?? NODE_SETTINGS.maxCommandBytes.default,
-    maxWaiting: settings.maxWaiting ?? settings.mostWaiting ?? NODE_SETTINGS.maxWaiting.default,
   };
 }
 
@@ -274,11 +233,11 @@ function compactionLimits(
   logBytes: number,
   { bytes, entries, keep }: Partial<CompactionLimits> = {},
 ): CompactionLimits {
-  const most = entries ?? COMPACTION_LIMITS.entries;
+  const max = entries ?? COMPACTION_LIMITS.entries;
   return {
     bytes: bytes ?? logBytes,
-    entries: most,
-    keep: Math.min(keep ?? COMPACTION_LIMITS.keep, Math.floor(most / 2)),
+    entries: max,
+    keep: Math.min(keep ?? COMPACTION_LIMITS.keep, Math.floor(max / 2)),
   };
 }
 
@@ -338,8 +297,8 @@ export interface Recorder {
   close(why?: string): Promise<void>;
 }
 
-// ---- Required settings ----
-// Checks that the required settings are present, for callers without type checking.
+// ---- Validation ----
+// Validates what `option_table.ts` cannot: the parts of a value, and values that depend on other options.
 
 const MACHINE_METHODS = [
   "apply",
@@ -349,50 +308,29 @@ const MACHINE_METHODS = [
   "codec.reply.decode",
 ];
 
-export const INVALID_STORAGE: string =
-  '`storage` must be a storage, such as fileStorage("data/1"). A storage of startHost does not fit.';
-
-/** Describes the first required setting that is missing, or returns null. */
-export function missingSetting(settings: unknown): string | null {
-  const at = (path: string): unknown => path.split(".").reduce((value, key) => Object(value)[key], settings);
-  const lacks = (path: string): boolean => typeof at(path) !== "function";
-  if (typeof settings !== "object" || settings === null) {
-    return "startNode requires an object with `id`, `cluster`, `storage`, `transport` and `stateMachine`.";
-  }
-  if (lacks("storage.open")) return INVALID_STORAGE;
-  if (lacks("transport.open")) {
-    return '`transport` must be a transport, such as tcpTransport({ listen: "127.0.0.1:7001" }).';
-  }
-  if (typeof at("stateMachine") !== "object" || at("stateMachine") === null) {
-    return "`stateMachine` must be an object with `codec`, `apply`, `query`, `snapshot` and `restore`.";
-  }
-  const method = MACHINE_METHODS.map((path) => `stateMachine.${path}`).find(lacks);
-  if (method === undefined) return null;
-  if (at("stateMachine.initial") !== undefined && lacks("stateMachine.snapshot")) {
-    return "`stateMachine` must be a StateMachine, got a machine of startHost. Pass `stateMachineOf(machine)`.";
-  }
-  const hint = method.includes("codec") ? " Use `codec: { command: jsonCodec(…), reply: jsonCodec(…) }`." : "";
-  return `\`${method}\` must be a function, got ${typeof at(method)}.${hint}`;
-}
-
-// ---- Validation ----
-// Validates what `option_table.ts` cannot: values that discovery assigns, and values that depend on other options.
-
-/** The largest command that fits into a peer message, leaving room for headers. */
-const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
-
 /** Returns a message about the first invalid setting, if any. */
 export function checkSettings<Command, Reply, Query, Answer>(
   settings: CompleteSettings<Command, Reply, Query, Answer>,
 ): Either<string, void> {
-  const wrong = findNodeError(settings) ?? findTimingError(settings) ?? findLimitError(settings);
+  const wrong = findMachineError(settings.stateMachine) ?? findClusterError(settings) ?? findTimingError(settings);
   return wrong === null ? E.right(undefined) : E.left(`Cannot start: ${wrong}`);
 }
 
 type Checked = Omit<CompleteSettings<never, never, never, never>, "stateMachine">;
 
-function findNodeError({ cluster, id }: Checked): string | null {
-  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
+function findMachineError(machine: object): string | null {
+  const at = (path: string): unknown => path.split(".").reduce<unknown>((value, key) => Object(value)[key], machine);
+  const lacks = (path: string): boolean => typeof at(path) !== "function";
+  const method = MACHINE_METHODS.find(lacks);
+  if (method === undefined) return null;
+  if (at("initial") !== undefined && lacks("snapshot")) {
+    return "`stateMachine` must be a StateMachine, got a machine of startHost. Pass `stateMachineOf(machine)`.";
+  }
+  const hint = method.includes("codec") ? " Use `codec: { command: jsonCodec(…), reply: jsonCodec(…) }`." : "";
+  return `\`stateMachine.${method}\` must be a function, got ${typeof at(method)}.${hint}`;
+}
+
+function findClusterError({ cluster }: Checked): string | null {
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
       return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
@@ -409,22 +347,6 @@ function findNodeError({ cluster, id }: Checked): string | null {
 function findTimingError({ electionMs, electionTick, heartbeatMs }: Checked): string | null {
   if (electionMs / heartbeatMs >= 1.5 && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most two thirds of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
-}
-
-function findLimitError({ compaction, maxCommandBytes, sessions }: Checked): string | null {
-  const { bytes, entries, keep } = compaction;
-  const limits: readonly (readonly [string, unknown])[] = [
-    ...Object.entries({ bytes, entries, keep }).map(([name, limit]) => [`compaction.${name}`, limit] as const),
-    ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
-  ];
-  for (const [name, limit] of limits) {
-    if (limit === undefined) continue;
-    if (typeof limit !== "number" || !(limit >= 0)) {
-      return `\`${name}\` must be a non-negative number, got ${formatValue(limit)}.`;
-    }
-  }
-  if (maxCommandBytes <= MAX_COMMAND_BYTES) return null;
-  return `\`maxCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${maxCommandBytes}.`;
 }
 
 /** Whether `id` is a positive safe integer. */

@@ -13,14 +13,26 @@ import { type Config, type Forming, idle } from "../../../../core/forming/state.
 import { listedFounders } from "../../../../core/forming/search.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
 import { type Clock, dateOf, systemClock, wait } from "../../../base/clock/clock.ts";
-import { adaptOpenTransport, adaptStorage } from "../contract/later_members.ts";
 import { errorLogger } from "../../../base/logging/writers.ts";
 import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
+import {
+  CLOCK,
+  FUNCTION,
+  LOGGER,
+  NON_NEGATIVE_INTEGER,
+  POSITIVE_INTEGER,
+  RANDOM,
+  required,
+  SIGNAL,
+  STRING,
+  STRINGS,
+} from "../../../base/options/types.ts";
 import { type Random, randomName, systemRandom } from "../../../base/random/random.ts";
 import type { Address, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
 import { DISCOVERING } from "../../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../transport/transport.ts";
+import { decodeNodeOptions, STORAGE, TRANSPORT } from "../contract/option_table.ts";
 import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts";
 import { answerProbe, Prober } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
@@ -28,8 +40,7 @@ import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } 
 import { LONG_WAIT_MS } from "./node_forming.ts";
 import { placeOf, raiseTerm } from "./start_over.ts";
 import { describeWait, explainWait, startFailure } from "./wording.ts";
-import { LOGGER_OPTION } from "../../../base/options/common_rows.ts";
-import { decodeOrThrow } from "../../../base/options/decode.ts";
+import type { OptionTable } from "../../../base/options/decode.ts";
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {
@@ -109,16 +120,25 @@ export interface DiscoveredSettings {
  *
  * @category Running a node
  */
-export function discoverCluster(options: DiscoveryOptions): Promise<DiscoveredSettings> {
+export async function discoverCluster(given: DiscoveryOptions): Promise<DiscoveredSettings> {
+  const options = decodeNodeOptions(given, DISCOVERY_OPTIONS);
   // A program's `onWait` may be variadic, as `console.log` is, so it gets only the reason.
-  const onWait = (reason: string): void => options.onWait?.(reason);
-  const { address, appVersion, clock, expect, peers, random, signal, storage, transport } = options;
-  const { logger } = decodeOrThrow({ logger: options.logger }, LOGGER_OPTION);
-  return discover(
-    { address, appVersion, clock, expect, logger, onWait, peers, random, signal, storage, transport },
-    {},
-  );
+  return await discover({ ...options, onWait: (reason) => options.onWait?.(reason) }, {});
 }
+
+const DISCOVERY_OPTIONS: OptionTable<DiscoveryOptions> = {
+  peers: required(STRINGS),
+  expect: POSITIVE_INTEGER,
+  address: STRING,
+  appVersion: NON_NEGATIVE_INTEGER,
+  storage: required(STORAGE),
+  transport: required(TRANSPORT),
+  signal: SIGNAL,
+  logger: LOGGER,
+  onWait: FUNCTION,
+  clock: CLOCK,
+  random: RANDOM,
+};
 
 /** `discoverCluster` for an entry point of this package. */
 export async function discover(options: DiscoveryOptions, entry: Partial<Config>): Promise<DiscoveredSettings> {
@@ -169,7 +189,7 @@ export async function findPlace(
     storage,
   });
   // Leave opening to `startNode` if possible, because only it can repair a corrupt log.
-  const known = startWith(adaptStorage(storage).peekIdentity?.() ?? O.none);
+  const known = startWith(storage.peekIdentity?.() ?? O.none);
   if (known !== undefined) return settingsOf(known, storage);
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StartFailure({ type: "Storage", error: opened.left, message: opened.left.message });
@@ -198,20 +218,16 @@ function reusing(open: OpenStorage, storage: Storage): Storage {
   };
 }
 
-export function invalidOption({ expect, peers, storage, transport }: DiscoveryOptions): string | null {
-  if (!Array.isArray(peers) || peers.length === 0 || peers.some((peer) => typeof peer !== "string" || peer === "")) {
+export function invalidOption({ expect, peers }: Pick<DiscoveryOptions, "expect" | "peers">): string | null {
+  if (peers.length === 0 || peers.includes("")) {
     return `\`peers\` must be a non-empty array of addresses, got ${JSON.stringify(peers)}.`;
   }
   const duplicate = peers.find((peer, i) => peers.indexOf(peer) < i);
   if (duplicate !== undefined) return `the peer ${duplicate} is listed twice.`;
-  if (expect !== undefined && !(Number.isInteger(expect) && expect >= 1)) {
-    return `the expected size must be a positive integer, got ${expect}.`;
-  }
   if (expect !== undefined && expect > peers.length && (peers.length > 1 || isStatic(peers[0]))) {
     return `the expected size must be at most the number of listed peers (${peers.length}), got ${expect}.`;
   }
-  const isComplete = typeof storage?.open === "function" && typeof transport?.open === "function";
-  return isComplete ? null : "`storage` and `transport` are required.";
+  return null;
 }
 
 /** Carries out the action `Search`, and those that follow it until the node may start. */
@@ -301,7 +317,7 @@ class Search {
       met: (_, address) => void this.#observe({ type: "Dialed", address }),
     }, REFUSE_ALL);
     if (E.isLeft(opened)) return { type: "CannotSearch", sawCluster, message: opened.left.message };
-    const { address: boundAddress, probe, resolve } = this.#transport = adaptOpenTransport(opened.right);
+    const { address: boundAddress, probe, resolve } = this.#transport = opened.right;
     const { expect, seeds } = this.#state.config;
     const canResolve = resolve !== undefined;
     if (probe !== undefined && (canResolve || (O.toUndefined(expect) ?? 0) <= seeds.length)) {

@@ -19,7 +19,9 @@ import {
 } from "../../../../core/forming/voters.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { Leader } from "../../../../core/node.ts";
+import { findInvalidOption, type OptionTable } from "../../../../core/arguments/option_check.ts";
 import { wait } from "../../../base/clock/clock.ts";
+import { BOOLEAN, implementing } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
 import { parseAddress, parseReachable } from "../../transport/address.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
@@ -394,16 +396,25 @@ export function configurationAfter(
  * Returns an error message, or null if `changes` is valid. A new address must have the same form as this node's address
  * `known`, and must not belong to a connected member.
  */
+const NEW_MEMBERS = implementing("a Map from node ids to addresses", "keys", "has");
+const NODE_IDS = { name: "an array of node ids", is: Array.isArray };
+
+const MEMBER_CHANGES: OptionTable<MemberChanges> = {
+  add: NEW_MEMBERS,
+  learners: NEW_MEMBERS,
+  promote: NODE_IDS,
+  remove: NODE_IDS,
+  force: BOOLEAN,
+};
+
 export function validateChanges(
-  { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
+  changes: MemberChanges,
   known: Address,
   members: readonly MemberStatus[],
 ): string | null {
-  // JavaScript callers may pass anything. A non-empty array has `keys` too, but they are not the ids.
-  if ([add, learners].some((map) => typeof map?.keys !== "function" || (Array.isArray(map) && map.length > 0))) {
-    return "`add` and `learners` must be Maps from node ids to addresses.";
-  }
-  if (![remove, promote].every(Array.isArray)) return "`remove` and `promote` must be arrays of node ids.";
+  const invalid = findInvalidOption(changes, MEMBER_CHANGES);
+  if (invalid !== null) return invalid.message;
+  const { add = new Map(), learners = new Map(), promote = [], remove = [] } = changes;
   for (const id of [...add.keys(), ...learners.keys(), ...promote, ...remove]) {
     if (!isNodeId(id)) return `A node id must be a positive integer, got ${typeof id === "string" ? `"${id}"` : id}.`;
   }

@@ -4,10 +4,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
 import { type Clock, wait } from "../../../base/clock/clock.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { encodeEnvelope } from "../../session/envelope.ts";
+import { NO_OPTIONS, requestOptions } from "../contract/request_options.ts";
 import { deadlineOf } from "../state/engine.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, Session, WhyRejected } from "../contract/raft_node.ts";
-import { wrongOptions } from "./requests.ts";
 
 export interface ClientSessionParts<Command, Reply> {
   readonly clock: Clock;
@@ -37,12 +38,13 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     this.#parts = parts;
   }
 
-  propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
+  propose(command: Command, given: RequestOptions = NO_OPTIONS): Promise<Either<ProposeError, Reply>> {
     const { clock, encode, rejected, timeoutMs } = this.#parts;
     const encoded = encode(command);
     if (E.isLeft(encoded)) return Promise.resolve(encoded);
-    const wrong = wrongOptions(options); // checked first, because a failure in the queue would block later commands
-    if (wrong !== null) return Promise.resolve(E.left(rejected("InvalidRequest", wrong)));
+    const checked = E.tryCatch(() => requestOptions(given), reasonOf); // a failure in the queue would block later commands
+    if (E.isLeft(checked)) return Promise.resolve(E.left(rejected("InvalidRequest", checked.left)));
+    const options = checked.right;
     const sequence = ++this.#sequence;
     const deadline = deadlineOf(clock, options, timeoutMs);
     const before = this.#last;

@@ -230,12 +230,3 @@ export class Waiter<A, B = A> implements Waiting<A> {
     resolve?.(answer);
   }
 }
-
-/** Describes what is invalid about `options`, or returns null. */
-export function wrongOptions(options: RequestOptions): string | null {
-  if (typeof options !== "object" || options === null) return `The options must be an object, got ${options}.`;
-  const { signal } = options;
-  return signal === undefined || typeof signal?.addEventListener === "function"
-    ? null
-    : "`signal` must be an AbortSignal.";
-}

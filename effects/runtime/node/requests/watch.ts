@@ -37,9 +37,6 @@ export function watch<Command, Reply, Query, Answer>(
   parts: WatchParts<Command, Reply, Query, Answer>,
   { after = parts.history.last, epoch, failOnStall = false, snapshot = true, signal }: WatchOptions,
 ): AsyncIterable<WatchEvent<Command, Reply>> {
-  if (!Number.isSafeInteger(after) || after < 0) {
-    throw new RangeError(`after must be a non-negative integer, got ${after}.`);
-  }
   const monitor = MONITORS.get(parts.history) ?? new StallMonitor(parts);
   MONITORS.set(parts.history, monitor);
   return abortable(async function* (cancelled) {

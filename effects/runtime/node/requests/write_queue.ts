@@ -139,7 +139,7 @@ export class WriteQueue<Command, Reply> {
     const { arrivals, requests, system } = this.#parts;
     const encoded = this.encodeIfFits(command);
     if (E.isLeft(encoded)) return Promise.resolve(encoded);
-    const keyed = { type: "Keyed", key: checkedKey(key), command: encoded.right } as const;
+    const keyed = { type: "Keyed", key: key, command: encoded.right } as const;
     const deadline = deadlineOf(this.#clock, options, requests.timeoutMs);
     const attempt = async (arrival: LocalArrival, options: RequestOptions): Promise<Either<ProposeError, Reply>> => {
       const data = encodeEnvelope(supports(system.cluster.version, "keyArrival") ? { ...keyed, arrival } : keyed);
@@ -289,12 +289,6 @@ const DIRECTORY_REMEDY = "Keep the node running, because it may have the only co
 /** A leader's response carries only the reason, so the node that holds the request adds this explanation. */
 export const LOG_IS_FULL =
   "The leader's log has no room for the request. Free some space on its volume, or enlarge it.";
-
-/** Validates an idempotency key. Distinct malformed keys could otherwise encode to the same bytes. */
-function checkedKey(key: string): string {
-  if (typeof key === "string" && key !== "" && key.length <= 128 && key.isWellFormed()) return key;
-  throw new TypeError("`idempotencyKey` must be a well-formed string of 1 to 128 characters.");
-}
 
 function endTrace(trace: ProposalTrace, result: Either<ProposeError, unknown>): void {
   if (E.isRight(result)) trace.applied();

@@ -75,18 +75,15 @@ export function leaderOf({ configuration, id, lead, role }: Node): Option<NodeId
  * The deadline of a request that starts now. An invalid `timeoutMs` selects the default, so that every request ends.
  */
 export function deadlineOf(clock: Pick<Clock, "now">, { timeoutMs }: RequestOptions, defaultMs: number): number {
-  return clock.now() + (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs) ? defaultMs : timeoutMs);
+  return clock.now() + (timeoutMs ?? defaultMs);
 }
 
-/** Adds `ms` to a valid timeout. The other options are read from `options` itself, because they may be getters. */
+/** Adds `ms` to a timeout that has not passed yet. */
 export function extendTimeout<Options extends { readonly timeoutMs?: number }>(
   options: Options,
   defaultMs: number,
   ms: number,
 ): Options {
   const { timeoutMs = defaultMs } = options;
-  if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) return options;
-  return new Proxy({ ...options, timeoutMs }, {
-    get: (_, name) => name === "timeoutMs" ? timeoutMs + ms : Object(options)[name],
-  });
+  return timeoutMs > 0 ? { ...options, timeoutMs: timeoutMs + ms } : options;
 }

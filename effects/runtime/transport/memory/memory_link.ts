@@ -22,8 +22,6 @@ import type { Conditions, Filter, LinkConditions, NetworkFaults, Parcel, Where }
 export interface MemoryNetwork {
   /** The number of messages dropped, duplicated and reordered so far. */
   readonly faults: Readonly<NetworkFaults>;
-  /** @deprecated Use `faults`. */
-  readonly mishaps: Readonly<NetworkFaults>;
   /** Creates a transport that listens at `address`, any string of the form host:port. */
   transport(address: Address): Transport;
   /** Sets the conditions of the links selected by `where` (default: all links). */
@@ -417,8 +415,8 @@ class MemoryPath {
 
   /** Draws a latency in milliseconds. */
   delay(): number {
-    const { leastDelayMs, mostDelayMs } = this.#fabric.conditions.of(this.#from, this.#to);
-    return leastDelayMs + (mostDelayMs > leastDelayMs ? this.#fabric.random.next() * (mostDelayMs - leastDelayMs) : 0);
+    const { minDelayMs, maxDelayMs } = this.#fabric.conditions.of(this.#from, this.#to);
+    return minDelayMs + (maxDelayMs > minDelayMs ? this.#fabric.random.next() * (maxDelayMs - minDelayMs) : 0);
   }
 
   /** Applies loss and duplication: calls `go` once per surviving copy, with `late` set if that copy is reordered. */

@@ -64,11 +64,6 @@ class MemoryFabric implements MemoryNetwork, NetworkInternals {
     this.conditions = new Conditions(conditions);
   }
 
-  /** @deprecated Use `faults`. */
-  get mishaps(): NetworkFaults {
-    return this.faults;
-  }
-
   transport(address: Address): Transport {
     return {
       open: (local, handler) => {

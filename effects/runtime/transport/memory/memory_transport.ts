@@ -285,5 +285,5 @@ function passes(network: NetworkInternals, { from, link }: SnapshotTransfer, off
 }
 
 function transmit(network: NetworkInternals, { from, link }: SnapshotTransfer, signal: AbortSignal): Promise<void> {
-  return wait(network.conditions.of(from.id, link.id).mostDelayMs, network.clock, signal);
+  return wait(network.conditions.of(from.id, link.id).maxDelayMs, network.clock, signal);
 }

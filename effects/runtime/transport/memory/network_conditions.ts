@@ -1,17 +1,15 @@
 // Latency and fault settings for the links of an in-memory network.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
+import { decodeOrThrow, type OptionTable } from "../../../base/options/decode.ts";
+import { NON_NEGATIVE } from "../../../base/options/types.ts";
 
 /** The behavior of one direction of a link. Probabilities range from 0 to 1. */
 export interface LinkConditions {
   /** The minimum latency in milliseconds. Default: 0. */
-  readonly minDelayMs?: number;
+  readonly minDelayMs: number;
   /** The maximum latency in milliseconds. Messages flushed together arrive together and in order. Default: 0. */
-  readonly maxDelayMs?: number;
-  /** @deprecated Use `minDelayMs`. */
-  readonly leastDelayMs: number;
-  /** @deprecated Use `maxDelayMs`. */
-  readonly mostDelayMs: number;
+  readonly maxDelayMs: number;
   /** The probability that a message, request or response is lost. Default: 0. */
   readonly loss: number;
   /** The probability that a message is delivered twice. Default: 0. */
@@ -28,20 +26,28 @@ export interface LinkConditions {
   readonly snapshotBreaks: number;
 }
 
-/**
- * No latency and no faults.
- *
- * @ignore
- */
+/** No latency and no faults. */
 export const GOOD_CONDITIONS: LinkConditions = {
-  leastDelayMs: 0,
-  mostDelayMs: 0,
+  minDelayMs: 0,
+  maxDelayMs: 0,
   loss: 0,
   duplication: 0,
   reordering: 0,
   lateMs: 10,
   snapshotBytesPerMs: 100_000,
   snapshotBreaks: 0,
+};
+
+const CONDITIONS: OptionTable<LinkConditions> = {
+  minDelayMs: NON_NEGATIVE,
+  maxDelayMs: NON_NEGATIVE,
+  loss: NON_NEGATIVE,
+  duplication: NON_NEGATIVE,
+  reordering: NON_NEGATIVE,
+  lateMs: NON_NEGATIVE,
+  bytesPerMs: NON_NEGATIVE,
+  snapshotBytesPerMs: NON_NEGATIVE,
+  snapshotBreaks: NON_NEGATIVE,
 };
 
 /** Counts of injected network faults, excluding cuts and filters. */
@@ -53,13 +59,6 @@ export interface NetworkFaults {
   /** Messages held back for reordering. */
   overtaken: number;
 }
-
-/**
- * @deprecated Use {@linkcode NetworkFaults}.
- *
- * @ignore
- */
-export interface Mishaps extends NetworkFaults {}
 
 /** Selects links by sender and receiver. */
 export interface Where {
@@ -92,7 +91,7 @@ export class Conditions {
   readonly #known = new Map<string, LinkConditions>();
 
   constructor(base: Partial<LinkConditions>) {
-    this.#base = { ...GOOD_CONDITIONS, ...withRequiredNames(base) };
+    this.#base = { ...GOOD_CONDITIONS, ...decodeOrThrow(base, CONDITIONS) };
   }
 
   /** How many rules there are. */
@@ -101,7 +100,7 @@ export class Conditions {
   }
 
   set(given: Partial<LinkConditions>, where: Where): void {
-    const conditions = withRequiredNames(given);
+    const conditions = decodeOrThrow(given, CONDITIONS);
     const kept = this.#rules.filter((rule) => !isWithin(rule.where, where) || !isCovered(rule.conditions, conditions));
     this.#rules = [...kept, { where, conditions }];
     this.#known.clear();
@@ -133,15 +132,6 @@ export class Conditions {
   isCut(from: NodeId, to: NodeId): boolean {
     return this.#cuts.size > 0 && this.#cuts.has(`${from} ${to}`);
   }
-}
-
-/** The former names of the delays are required fields of a released type, so the delays are stored under them. */
-function withRequiredNames({ maxDelayMs, minDelayMs, ...others }: Partial<LinkConditions>): Partial<LinkConditions> {
-  return {
-    ...others,
-    ...minDelayMs !== undefined && { leastDelayMs: minDelayMs },
-    ...maxDelayMs !== undefined && { mostDelayMs: maxDelayMs },
-  };
 }
 
 function isWithin(inner: Where, outer: Where): boolean {

@@ -9,12 +9,15 @@ import { isIP } from "node:net";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { type Clock, wait } from "../../../base/clock/clock.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
+import { decodeOrThrow, type OptionTable } from "../../../base/options/decode.ts";
+import { BOOLEAN, DURATION, limitsOf, required, SIGNAL, STRING } from "../../../base/options/types.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import { formatAddress, type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
 import { limitsFor } from "../connection_watcher.ts";
 import type { TransportLimits } from "../limits.ts";
-import { type TlsFiles, tlsTcp } from "../tls/tls_tcp.ts";
+import { DEFAULT_LIMITS } from "../limits.ts";
+import { TLS_FILES, type TlsFiles, tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
 import { type Listener, type Network, resolver, type Socket } from "./socket.ts";
 import { isBindable, OpenTcpTransport } from "./open_tcp_transport.ts";
@@ -46,6 +49,16 @@ export interface TcpTransportOptions {
   readonly signal?: AbortSignal;
 }
 
+const OPTION_TABLE: OptionTable<TcpTransportOptions> = {
+  listen: required(STRING),
+  advertise: STRING,
+  tls: TLS_FILES,
+  insecure: BOOLEAN,
+  limits: limitsOf(DEFAULT_LIMITS),
+  resolveTimeoutMs: DURATION,
+  signal: SIGNAL,
+};
+
 /**
  * Creates a TCP transport.
  *
@@ -61,7 +74,8 @@ export interface TcpTransportOptions {
  *
  * @category Running a node
  */
-export function tcpTransport(options: TcpTransportOptions): Transport {
+export function tcpTransport(given: TcpTransportOptions): Transport {
+  const options = decodeOrThrow(given, OPTION_TABLE);
   return { open: (local, handler) => open(options, local, handler) };
 }
 

@@ -21,6 +21,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { nameOf, readPem } from "../../../base/input/text_file.ts";
 import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
+import { type OptionTable } from "../../../base/options/decode.ts";
+import { optionsOf, type OptionType, secret } from "../../../base/options/types.ts";
 import { keepAccepting } from "../../../base/platform/keep_accepting.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -344,6 +346,17 @@ export interface TlsFiles {
   readonly key: string;
 }
 
+const PEM: OptionType = {
+  name: "a path or PEM text",
+  is: (source) => typeof source === "string" && source !== "",
+  isRequired: true,
+  isSecret: true,
+};
+
+export const TLS_FILES: OptionType = secret(
+  optionsOf({ ca: PEM, cert: PEM, key: PEM } satisfies OptionTable<TlsFiles>),
+);
+
 /** The PEM contents of the TLS files. */
 export interface Credentials {
   readonly ca: string;
@@ -358,8 +371,8 @@ export interface Credentials {
 
 /** Reads and validates the files of node `id`, or of a client port for null. A `Left` is a message for the operator. */
 export function readCredentials(sources: TlsFiles, id: NodeId | null): Either<string, Credentials> {
-  // Often an environment variable that is not set. JavaScript callers may also pass null for `sources`.
-  const unset = (["ca", "cert", "key"] as const).find((name) => !sources?.[name]);
+  // Often an environment variable that is not set.
+  const unset = (["ca", "cert", "key"] as const).find((name) => !sources[name]);
   if (unset !== undefined) return E.left(`tls.${unset} must be a path or PEM text, but it is missing or empty.`);
   // Errors use only these names, because a source may be the key itself.
   const files = {

@@ -221,7 +221,7 @@ class DeploymentRun {
     const highest = Math.max(...own.pods.flatMap(({ node }) => node?.status().members.map(({ id }) => id) ?? []));
     const setDelay = (ms: number): void => {
       for (const where of [{ from: highest + 1 }, { to: highest + 1 }]) {
-        this.#world.network.conditions.set({ leastDelayMs: ms, mostDelayMs: ms }, where);
+        this.#world.network.conditions.set({ minDelayMs: ms, maxDelayMs: ms }, where);
       }
     };
     setDelay(150);

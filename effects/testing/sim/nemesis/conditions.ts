@@ -4,8 +4,8 @@ import type { Plan } from "../plan/plan.ts";
 
 /** The network without faults. */
 export const HEALED_NETWORK: Partial<LinkConditions> = {
-  leastDelayMs: 1,
-  mostDelayMs: 5,
+  minDelayMs: 1,
+  maxDelayMs: 5,
   loss: 0,
   duplication: 0,
   reordering: 0,
@@ -14,8 +14,8 @@ export const HEALED_NETWORK: Partial<LinkConditions> = {
 
 /** The network conditions during the fault phase. */
 export function continuousFaults({ faults }: Plan): Partial<LinkConditions> {
-  const [leastDelayMs, mostDelayMs] = faults.delayMs;
+  const [minDelayMs, maxDelayMs] = faults.delayMs;
   const { loss, duplication, reordering } = faults;
-  const lateMs = 10 * Math.max(mostDelayMs, 10);
-  return { leastDelayMs, mostDelayMs, loss, duplication, reordering, lateMs, snapshotBreaks: loss };
+  const lateMs = 10 * Math.max(maxDelayMs, 10);
+  return { minDelayMs, maxDelayMs, loss, duplication, reordering, lateMs, snapshotBreaks: loss };
 }

@@ -15,7 +15,7 @@ export class MemoryServer {
   readonly #isUp: () => boolean;
 
   /** Nothing that the server writes reaches a client once `isUp` returns false. */
-  constructor(options: Required<Pick<RespServerOptions, "clock" | "node" | "random">>, isUp: () => boolean) {
+  constructor(options: Required<Pick<RespServerOptions, "clock" | "node">>, isUp: () => boolean) {
     this.#clock = options.clock;
     this.#isUp = isUp;
     const accept = async () => await this.#incoming.take() ?? Promise.reject(new Error("The listener is closed."));

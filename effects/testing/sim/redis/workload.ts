@@ -141,8 +141,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
 
   #startServer(node: KvNode): MemoryServer {
     const world = this.#world;
-    const random = world.chance(`redis server ${this.#servers.size}`);
-    const options = { node: this.#jobs.observe(node), clock: world.clock, random };
+    const options = { node: this.#jobs.observe(node), clock: world.clock };
     const server = new MemoryServer(options, () => world.hosts[node.id - 1].raft === node);
     this.#servers.set(node, server);
     world.watch(node.stopped.then(() => server.close()));

@@ -6,7 +6,6 @@ import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
-import { adaptMachine } from "../../../runtime/node/contract/later_members.ts";
 import { startNode } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
@@ -108,7 +107,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     });
     if (this.incarnation === 1 && this.rate !== 1) this.observer.fault("clockDrift");
     const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
-    this.machine = wrap(id, adaptMachine(this.#bare ??= app.machine({ clock: process.settings.clock, random })));
+    this.machine = wrap(id, this.#bare ??= app.machine({ clock: process.settings.clock, random }));
     this.#starting = startNode({
       ...process.settings,
       id,

@@ -21,7 +21,7 @@ const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ maxWaiting: NaN }, "`maxWaiting` must be"],
   [{ sessions: { entries: NaN, sessions: 10 } }, "`sessions.entries` must be a non-negative number, got NaN"],
   [{ sessions: { entries: 10, sessions: 10, rememberMs: NaN } }, "`sessions.rememberMs` must be"],
-  [{ skipEntries: JSON.parse('["17"]') }, '`skipEntries` must be an array of log indexes, as in [17], got "17"'],
+  [{ skipEntries: JSON.parse('["17"]') }, '`skipEntries` must be an array of log indexes, as in [17], got ["17"]'],
   [{ skipEntries: JSON.parse("17") }, "`skipEntries` must be an array of log indexes, as in [17], got 17"],
   [{ maxCommandBytes: 2 ** 30 }, "`maxCommandBytes` must be at most"],
 ];

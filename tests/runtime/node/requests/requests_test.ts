@@ -75,7 +75,7 @@ Deno.test("propose() and read() reject invalid arguments without throwing", asyn
       assertEquals(rejection(await cluster.waitFor(node.read(null, untyped(options))))[0], "InvalidRequest");
     }
     assertEquals(node.status().waiting, 0);
-    assertEquals(await cluster.waitFor(node.propose(1, { timeoutMs: NaN })), E.right(1));
+    assertEquals(await cluster.waitFor(node.propose(1)), E.right(1));
   });
 });
 
@@ -135,9 +135,9 @@ Deno.test("a membership change of the wrong type is refused alike by the leader 
       [{ remove: ["3"] }, 'A node id must be a positive integer, got "3".'],
       [{ remove: [NaN] }, "A node id must be a positive integer, got NaN."],
       [{ remove: [undefined] }, "A node id must be a positive integer, got undefined."],
-      [{ remove: 3 }, "`remove` and `promote` must be arrays of node ids."],
-      [{ add: { 4: "node-4" } }, "`add` and `learners` must be Maps from node ids to addresses."],
-      [{ learners: [[4, "node-4"]] }, "`add` and `learners` must be Maps from node ids to addresses."],
+      [{ remove: 3 }, "`remove` must be an array of node ids, got 3."],
+      [{ add: { 4: "node-4" } }, "`add` must be a Map from node ids to addresses, got an object."],
+      [{ learners: [[4, "node-4"]] }, "`learners` must be a Map from node ids to addresses, got [an array]."],
     ];
     for (const node of [await cluster.leader(), await cluster.follower()]) {
       for (const [changes, message] of mistakes) {

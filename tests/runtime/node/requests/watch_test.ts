@@ -123,7 +123,7 @@ Deno.test("a lagging node repeats no events, and an index beyond the log is repo
     const unknown = await cluster.waitFor(heard(behind, { after: 1_000_000, snapshot: false }, () => true));
     assertEquals(unknown.map(({ type }) => type), ["Missed"]);
     for (const after of [-1, NaN, 0.5]) {
-      assertThrows(() => behind.watch({ after }), RangeError, "must be a non-negative integer");
+      assertThrows(() => behind.watch({ after }), TypeError, "must be a non-negative integer");
     }
   });
 });

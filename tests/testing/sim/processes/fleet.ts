@@ -1,6 +1,5 @@
 // Ephemeral members as a container platform runs them: each new process has an empty volume and some free address.
 // Nobody repairs the cluster, unless the faults go beyond a limit.
-import type { LeaseOptions } from "../../../../effects/runtime/node/contract/settings.ts";
 import { reasonOf } from "../../../../effects/base/problem.ts";
 import { Deployment, type Pod, type PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
 import type { LinkFault } from "../../../../effects/testing/sim/deployment/pod_network.ts";
@@ -294,7 +293,7 @@ export class Fleet {
     const spec = this.#specOf(process.pod);
     if (!spec.isTieBreaker) this.#appVersions.add(spec.release.appVersion);
     process.gate.slow(this.options.cpuWaitMs ?? 0);
-    const options: ProgramOptions & LeaseOptions = {
+    const options: ProgramOptions = {
       ...given,
       expect: spec.expect,
       ephemeralMember: spec.isEphemeral,

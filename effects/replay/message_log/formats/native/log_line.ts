@@ -5,7 +5,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../../../core/entry.ts";
 import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../../../../core/etcd_quirks.ts";
-import { DEFAULT_OPTIONS, type Options, options as complete } from "../../../../../core/options.ts";
+import { DEFAULT_OPTIONS, type Options, storedOptions } from "../../../../../core/options.ts";
 import { reasonOf } from "../../../../base/problem.ts";
 import type { Version } from "../../../../wire/version.ts";
 import { deepestError, describeErrors, pathOf } from "../../../../json/errors.ts";
@@ -122,7 +122,7 @@ const options: JsonCodec<Options> = mapCodec(
     stallProbation: optional(t.boolean, DEFAULT_OPTIONS.stallProbation),
   }),
   (value): value is Options => isObject(value) && "electionTick" in value,
-  (value) => E.mapLeft(({ message }: { readonly message: string }) => message)(complete(value)),
+  (value) => E.mapLeft(({ message }: { readonly message: string }) => message)(storedOptions(value)),
   (value) => ({ ...DEFAULT_OPTIONS, ...value }),
 );
 

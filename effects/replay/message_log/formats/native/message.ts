@@ -7,7 +7,7 @@ import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { withFieldPaths } from "../../../../json/errors.ts";
 import { isObject, previewJson } from "../../../../json/struct.ts";
 import { LOG_CODECS, withPositions } from "./dialect.ts";
-import { closestName } from "./suggest.ts";
+import { closestName } from "../../../../../core/arguments/closest_name.ts";
 
 /** Any input of the reducer. */
 export type Message = core.Message;

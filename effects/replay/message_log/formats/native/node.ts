@@ -16,7 +16,7 @@ import { type JsonCodec, mapCodec, nonNegativeInteger } from "../../../../json/v
 import { LOG_CODECS, withPositions } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { expandEntry, NEW_IN_ROLE, STATE_FIELD_NAMES } from "./shorthand.ts";
-import { closestName } from "./suggest.ts";
+import { closestName } from "../../../../../core/arguments/closest_name.ts";
 import { isObject, optional, previewJson, struct } from "../../../../json/struct.ts";
 
 /** The state of a node. */

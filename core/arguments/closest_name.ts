@@ -1,4 +1,4 @@
-// Finds the name that the writer of a log probably meant.
+// Finds the name that was probably meant, for an error about a misspelled one.
 
 /** Longer input is not a mistyped name, and comparing it would take time. */
 const MAX_NAME_LENGTH = 40;
