@@ -1,11 +1,12 @@
 // Steps the reducer, and carries out its effects. A *report* is a message from the host to its own node, such as
 // `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
 // stops the host.
+import { type ElectionPace, NORMAL_PACE, paceMessage, paceTick } from "../../../core/election_pace.ts";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { type View, viewOf } from "../../../core/host/forwarding/view.ts";
 import type { Result } from "../../../core/host/outcome.ts";
-import type { Message, PeerMessage, Persisted, Ticket } from "../../../core/message.ts";
+import type { Message, PeerMessage, Persisted, Tick, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
@@ -46,6 +47,7 @@ export class Driver {
   readonly #snapshots: Snapshots;
   readonly #catchUp: CatchUp;
   #wasMember: boolean;
+  #pace: ElectionPace = NORMAL_PACE;
 
   constructor(node: Node, replica: Replica, settings: Settings, network: Network, identities: Identities, warn: Warn) {
     this.node = node;
@@ -85,6 +87,7 @@ export class Driver {
   receive(message: PeerMessage, identity: Identity): Outbox {
     this.#catchUp.received(message);
     this.stalls.heardFrom(this.node, message.from);
+    this.#pace = paceMessage(this.#pace, this.node, message);
     const outbox = this.give(message);
     this.#identities.learn(this.node, message, identity);
     return outbox;
@@ -120,7 +123,10 @@ export class Driver {
     const random = this.#settings.random.next();
     if (!(random >= 0 && random < 1)) throw new RangeError(`random.next() must be in [0, 1), got ${random}.`);
     // Without the offset, hosts that have the same seed would split their votes in every election.
-    this.give({ type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 });
+    const tick: Tick = { type: "Tick", random: (random + (this.node.id * GOLDEN_RATIO) % 1) % 1 };
+    const [pace, paced] = paceTick(this.#pace, this.node, tick, () => this.writes.pending);
+    this.#pace = pace;
+    this.give(paced);
     this.writes.storeChanges();
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);

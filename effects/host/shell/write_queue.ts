@@ -29,6 +29,8 @@ export class WriteQueue {
   #waiting: Persist[] = [];
   #waitingBytes = 0;
   #inFlight: Promise<unknown> | null = null;
+  /** The write in flight. */
+  #merged: Persist | null = null;
   /** Every write repeats the hard state, so that a storage has fewer cases. */
   #hardState: HardState;
   /** The hard state of the latest write. */
@@ -62,6 +64,11 @@ export class WriteQueue {
     return this.#inFlight !== null;
   }
 
+  /** The writes that are not durable yet. */
+  get pending(): readonly Persist[] {
+    return this.#merged === null ? this.#waiting : [this.#merged, ...this.#waiting];
+  }
+
   /** Whether the host must stop accepting input. A `Persist` is never dropped. */
   get isFull(): boolean {
     return this.#waitingBytes > MAX_WAITING_BYTES;
@@ -89,10 +96,11 @@ export class WriteQueue {
     if (this.isWriting || this.#waiting.length === 0) return;
     const merged = this.#takeWaiting();
     if (!merged.sync) return deliver(merged.then);
+    this.#merged = merged;
     this.#inFlight = this.#write(merged);
     // A failed write stays in flight, so that no other write follows it.
     this.#inFlight.then(() => {
-      this.#inFlight = null;
+      this.#inFlight = this.#merged = null;
       deliver(merged.then);
     }, (error) => {
       if (this.#isClosing) return; // `close` awaits this write

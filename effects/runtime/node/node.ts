@@ -19,7 +19,7 @@ import type { EntryId, NodeId, Proposal } from "../../../core/entry.ts";
 import type { FormingStep } from "../../../core/forming/action.ts";
 import type { Heartbeat, Message, PeerMessage, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Effect, Outbox, Rejected, RoleChanged } from "../../../core/outbox.ts";
+import type { Effect, Outbox, Persist, Rejected, RoleChanged } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { step } from "../../../core/step.ts";
 import { instantOf } from "../../base/clock/clock.ts";
@@ -311,7 +311,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const deliver = (message: Message): void => {
       if (this.forming.admitsTick()) this.#inbox.push({ message, closeConnection: null });
     };
-    this.#ticker = new Ticker({ engine: this, deliver, clock, random, tickMs, onTick: () => this.#tick() });
+    const writes = (): readonly Persist[] => this.persistence.pending;
+    this.#ticker = new Ticker({ engine: this, deliver, writes, clock, random, tickMs, onTick: () => this.#tick() });
     // A handshake can stop the node while its transport is still opening.
     if (this.#stopReason !== null) return void this.#shutDown(this.#stopReason);
     for (const effect of outbox) this.#runEffect(effect);
@@ -325,7 +326,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   // ---- 1. Receive ----
 
   receive(messages: readonly PeerMessage[], closeConnection: CloseConnection): void {
-    this.#ticker?.catchUp();
+    this.#ticker?.received(messages);
     for (const message of messages) this.#inbox.push({ message, closeConnection });
     this.runNow();
   }

@@ -9,11 +9,13 @@
 // every node serves every kind of request                     30 E
 // the next deadline fires without writes                      60 E + 22 s
 // leader work runs, a watch catches up, replicas converge     60 E + 2 s each
+// with `hungDisks`, slow disks elect a new leader             60 E + 2 s + 40 fsyncs
 // every node closes                                           60 E
 // ```
 import process from "node:process";
 import { isFit } from "../../../core/campaign.ts";
 import type { App } from "./app.ts";
+import { checkSlowElection } from "./checks/slow_election.ts";
 import { Clients, clientWorkload } from "./clients/workload.ts";
 import { LastingPhase } from "./lasting/phase.ts";
 import { scenarioOf } from "./lasting/scenario.ts";
@@ -85,6 +87,7 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   await waitUntil(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
   await runLastingPhase(world, workload);
   await runFinalChecks(world, workload);
+  if (!world.failed && world.plan.events.some(({ type }) => type === "hungDisks")) await checkSlowElection(world);
 }
 
 async function runLastingPhase<Command, Reply, Query, Answer>(

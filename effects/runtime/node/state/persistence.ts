@@ -19,6 +19,8 @@ export class Persistence {
   readonly #parts: PersistenceParts;
   #queued: Persist[] = [];
   #written: Persist[] = [];
+  /** The group of the fsync in flight. */
+  #inFlight: readonly Persist[] = [];
   #callbacks: (() => void)[] = [];
   #wantsSync = false;
   #syncing: Promise<void> | null = null;
@@ -33,6 +35,11 @@ export class Persistence {
   /** Whether an fsync is in flight. */
   get busy(): boolean {
     return this.#syncing !== null;
+  }
+
+  /** The effects whose messages still wait for the disk. */
+  get pending(): readonly Persist[] {
+    return [...this.#inFlight, ...this.#written, ...this.#queued];
   }
 
   /** How long the current fsync has been in flight, or 0. */
@@ -91,6 +98,7 @@ export class Persistence {
     this.#callbacks = [];
     this.#wantsSync = false;
     this.counters.syncs++;
+    this.#inFlight = group;
     this.#syncing = this.#sync(group, callbacks);
   }
 
@@ -106,6 +114,7 @@ export class Persistence {
       return;
     }
     this.#syncing = null;
+    this.#inFlight = [];
     const ms = pauses.awakeMs() - this.#syncStartedAt;
     meters?.sync(ms);
     if (ms > tickMs) this.counters.slowSyncs++;

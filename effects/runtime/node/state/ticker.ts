@@ -5,8 +5,10 @@
 // must get the chance to hear from a live leader before it campaigns, and a leader must not reset its followers'
 // election timers with a burst of heartbeats just before stepping down.
 import { pausedPartMs } from "../../../../core/blocking.ts";
+import { type ElectionPace, NORMAL_PACE, paceMessage, paceTick } from "../../../../core/election_pace.ts";
 import { type Pause, recentPauses } from "../../../../core/leadership/links.ts";
-import type { Tick } from "../../../../core/message.ts";
+import type { Beat, PeerMessage, Tick } from "../../../../core/message.ts";
+import type { Persist } from "../../../../core/outbox.ts";
 import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
 import type { Random } from "../../../base/random/random.ts";
@@ -15,7 +17,9 @@ import type { Engine, NodeContext } from "./engine.ts";
 export interface TickerParts {
   readonly engine: Pick<Engine, "node">;
   /** Puts a tick into the inbox. The turn is left to `onTick` and to the caller of `catchUp`. */
-  readonly deliver: (tick: Tick) => void;
+  readonly deliver: (tick: Tick | Beat) => void;
+  /** The writes that are not durable yet, among which may be a vote. */
+  readonly writes: () => readonly Persist[];
   readonly clock: Clock;
   readonly random: Random;
   readonly tickMs: number;
@@ -30,6 +34,7 @@ export class Ticker {
   readonly #parts: TickerParts;
   #cancel: Cancel = () => {};
   #last: number;
+  #pace: ElectionPace = NORMAL_PACE;
 
   constructor(parts: TickerParts) {
     this.#parts = parts;
@@ -47,6 +52,12 @@ export class Ticker {
     for (let count = due > electionTick / 2 ? heartbeatTick : due; count > 1; count--) this.#deliver();
   }
 
+  /** Call before the reducer gets these messages. */
+  received(messages: readonly PeerMessage[]): void {
+    this.catchUp();
+    for (const message of messages) this.#pace = paceMessage(this.#pace, this.#parts.engine.node, message);
+  }
+
   stop(): void {
     this.#cancel();
   }
@@ -56,7 +67,10 @@ export class Ticker {
   }
 
   #deliver(): void {
-    this.#parts.deliver({ type: "Tick", random: this.#parts.random.next() });
+    const { deliver, engine, random, writes } = this.#parts;
+    const [pace, tick] = paceTick(this.#pace, engine.node, { type: "Tick", random: random.next() }, writes);
+    this.#pace = pace;
+    deliver(tick);
   }
 
   #schedule(from: number): void {

@@ -11,6 +11,14 @@ export function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant
 
 export const HOST: readonly Mutant[] = [
   {
+    name: "host-ignores-late-votes",
+    description: "A candidate with a fast disk never waits long enough for a voter with a slow one.",
+    file: "core/election_pace.ts",
+    find: "return isLate ? slowDown(pace, message.term) : pace;",
+    replace: "return pace;",
+    ...caughtBy("startHost elects a leader on slow disks", "slow_disks_test.ts"),
+  },
+  {
     name: "host-follower-knows-only-its-leader",
     description: "A follower does not take the ids of the other members from its leader.",
     file: "core/host/storage_ids.ts",
