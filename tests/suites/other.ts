@@ -65,6 +65,7 @@ import "../host/other_shell_test.ts";
 import "../host/parts_test.ts";
 import "../host/pure_host_test.ts";
 import "../host/rerun_test.ts";
+import "../host/slow_disks_test.ts";
 import "../host/stalls_test.ts";
 import "../host/start_host_test.ts";
 import "../host/storage_ids_test.ts";

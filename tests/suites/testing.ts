@@ -52,6 +52,7 @@ import "../testing/sim/checks/confirmed_changes_test.ts";
 import "../testing/sim/checks/impaired_member_test.ts";
 import "../testing/sim/checks/planted_test.ts";
 import "../testing/sim/checks/replicas_test.ts";
+import "../testing/sim/checks/slow_election_test.ts";
 import "../testing/sim/checks/values_test.ts";
 import "../testing/sim/clients/kv_history_test.ts";
 import "../testing/sim/clients/workload_test.ts";
