@@ -217,15 +217,18 @@ export class WriteQueue<Command, Reply> {
 
   /** Returns the rejection if this node has lost its directory, or the voters have no room for `command`. */
   #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
-    const { disk, machine, requests } = this.#parts;
+    const { disk, machine } = this.#parts;
     // Proposals that lack space give way to a command that fits, so they do not count against it.
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
     const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);
-    const isLost = disk.directory.refusesWrites();
-    if (!isLost && (fits("data") || fits(diskUseIn(machine, command)))) return null;
-    const rejection = isLost
-      ? requests.rejected("DirectoryDeleted", DIRECTORY_REMEDY)
-      : requests.rejected("DiskFull", disk.whyFull());
+    if (disk.directory.refusesWrites()) return this.#refuse("DirectoryDeleted", DIRECTORY_REMEDY);
+    if (fits("data") || fits(diskUseIn(machine, command))) return null;
+    return this.#refuse("DiskFull", disk.whyFull());
+  }
+
+  #refuse(reason: WhyRejected, message: string): Either<ProposeError, never> {
+    const { requests } = this.#parts;
+    const rejection = requests.rejected(reason, message);
     requests.writeFailed(rejection);
     return E.left(rejection);
   }
