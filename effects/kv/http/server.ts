@@ -96,15 +96,15 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
 interface Resources {
   /** New watches are refused while this returns false. */
   readonly hasRoom?: () => boolean;
-  /** Further connections are served more slowly, in less memory. */
-  readonly maxNativeConnections?: number;
+  /** Further connections wait. */
+  readonly maxConnections?: number;
   /** Further large bodies wait. */
   readonly maxActiveBodyBytes?: number;
 }
 
 export function limitedHttpServer(
   options: HttpServerOptions,
-  { maxNativeConnections, ...resources }: Resources,
+  { maxConnections, ...resources }: Resources,
 ): Either<Problem, HttpServer> {
   const limits: HttpLimits = { ...DEFAULT_LIMITS, ...options.limits };
   const { handle, service } = nodeHandler({ ...options, limits, ...resources }, { endpoints: ENDPOINTS, findEndpoint });
@@ -113,7 +113,7 @@ export function limitedHttpServer(
     clock,
     listen,
     logger: watchedBy(options.node, logger),
-    maxNativeConnections,
+    maxConnections,
     service,
     tls,
   });

@@ -20,7 +20,7 @@ import { countingLogger } from "../../base/logging/recurring.ts";
 import { expiryGauge, NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
 import { whileServingReason } from "../../runtime/monitor/while_waiting.ts";
 import { discover, findPlace } from "../../runtime/node/forming/discovery.ts";
-import { maxNativeConnections, memoryShares } from "../../runtime/node/contract/memory_budget.ts";
+import { maxHttpConnections, memoryShares } from "../../runtime/node/contract/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
 import { moveAside, startUntilPlaced, suffixOf } from "../../runtime/node/forming/start_over.ts";
@@ -292,7 +292,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       };
       const resources = {
         hasRoom: (): boolean => clientLimit?.hasRoom("watches") ?? true,
-        maxNativeConnections: maxNativeConnections(settings.memoryBytes),
+        maxConnections: maxHttpConnections(settings.memoryBytes),
         maxActiveBodyBytes: settings.memoryBytes === Infinity ? Infinity : shares.queued / 8,
       };
       return pipe(
@@ -355,6 +355,8 @@ function clientLimits(memoryBytes: number): { http: Partial<HttpLimits>; resp: P
     http: {
       maxBufferedSize: Math.min(queued, DEFAULT_LIMITS.maxBufferedSize),
       maxUnreadSize: Math.min(unreadReplies, DEFAULT_LIMITS.maxUnreadSize),
+      // A watch never frees its connection, so a quarter of them is kept for requests and health probes.
+      maxWatchers: Math.min(Math.floor(maxHttpConnections(memoryBytes) * 3 / 4), DEFAULT_LIMITS.maxWatchers),
     },
     resp: {
       maxPendingBytes: Math.min(queued / 4, DEFAULT_RESP_LIMITS.maxPendingBytes),

@@ -53,6 +53,8 @@ export class DenoConnection {
   #abort: () => void = () => {};
   #requests = 0;
   #busyUntil = 0;
+  /** When the connection was accepted, or had its last reply. */
+  #activeAt = now();
   #isHttp2: boolean | undefined;
   #state: "open" | "draining" | "closed" = "open";
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -91,6 +93,7 @@ export class DenoConnection {
       } catch (error) {
         response = onError(error);
       }
+      if (this.#isHttp2 && request.method === "HEAD") response = await withoutBody(response);
       const isLast = this.#state !== "open" && !this.#isHttp2;
       if (isLast) response.headers.set("connection", "close");
       if (isStreamed(response)) {
@@ -133,6 +136,13 @@ export class DenoConnection {
     this.#closeIfIdleAfter(Math.max(0, this.#busyUntil - now()));
   }
 
+  /** Like `drain`, but a client that was just active may send one more request, whose reply announces the close. */
+  giveWay(): void {
+    if (this.#state !== "open") return;
+    this.#state = "draining";
+    this.#closeIfIdleAfter(Math.max(0, Math.max(this.#busyUntil, this.#activeAt + BUSY_MS.reply) - now()));
+  }
+
   destroy(): void {
     try {
       this.#abort();
@@ -143,7 +153,8 @@ export class DenoConnection {
 
   #answered(busyMs: number): void {
     this.#requests--;
-    if (busyMs > 0) this.#busyUntil = Math.max(this.#busyUntil, now() + busyMs);
+    this.#activeAt = now();
+    if (busyMs > 0) this.#busyUntil = Math.max(this.#busyUntil, this.#activeAt + busyMs);
     if (this.#state === "draining") this.drain();
     else if (this.#state === "open" && this.#idleMs !== undefined) this.#closeIfIdleAfter(this.#idleMs);
   }
@@ -152,6 +163,14 @@ export class DenoConnection {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#requests === 0 && this.destroy(), ms);
   }
+}
+
+/** Over HTTP/2, Deno would send the body of a reply to `HEAD`, which is a protocol error. */
+async function withoutBody(response: Response): Promise<Response> {
+  const headers = new Headers(response.headers);
+  if (isStreamed(response)) await response.body?.cancel();
+  else if (response.body !== null) headers.set("content-length", String((await response.arrayBuffer()).byteLength));
+  return new Response(null, { status: response.status, headers });
 }
 
 /** Whether a client can have caused the error, by invalid bytes or by disconnecting. */

@@ -19,6 +19,12 @@ const KEEP_ALIVE_MS = 5_000;
 /** The bytes that wait for a slow client before the event source is paused. */
 const MAX_BUFFERED = 16_384;
 
+/**
+ * Some clients ignore an id without data, and would miss the changes during a reconnect before their first event. Its name
+ * hides this event from `onmessage`, and the lack of a space hides it from parsers that look for `data: `.
+ */
+const POSITION_EVENT = 'event: position\ndata:{"type":"position"}\n';
+
 /** `x-accel-buffering` stops nginx from buffering the stream. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
@@ -126,7 +132,7 @@ class EventStream {
   constructor(startId: string, bytes: EventBytes, readonly isAllowed: () => boolean) {
     this.#lastId = startId;
     this.#bytes = bytes;
-    this.#add(encodeText(`id: ${startId}\n\n`));
+    this.#add(encodeText(`${POSITION_EVENT}id: ${startId}\n\n`));
     this.body = new ReadableStream({
       start: (output) => void (this.#output = output),
       pull: (output) => this.#pull(output),

@@ -1,7 +1,6 @@
 // Limits of the HTTP front end.
 //
-// Deno's server has its own: about 400 kB or 100 headers (then a 400 without a body), and 65,534 characters per URL. It
-// does not limit the number of connections or their idle time.
+// The runtime's server has its own limits on headers, which docs/reference/http.md states.
 
 /** HTTP request limits. Sizes are in bytes. */
 export interface RequestLimits {

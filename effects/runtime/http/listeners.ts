@@ -6,7 +6,6 @@ import type { Socket } from "node:net";
 import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
 import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
-import { type LeanConnection, LeanServer } from "./lean_connection.ts";
 import { answerNodeRequest, MAX_HEADER_BYTES } from "./node_request.ts";
 
 /** A bound port and its connections. */
@@ -26,38 +25,41 @@ export interface ListenOptions extends HostAndPort, ConnectionOptions {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
-  /** In Deno, further connections without TLS are served more slowly, in less memory. Default: no limit. */
-  readonly maxNativeConnections?: number | undefined;
+  /** In Deno's own server, further connections wait, and the open ones give way. Default: no limit. */
+  readonly maxConnections?: number | undefined;
 }
+
+/** The connections that may wait in the kernel to be accepted. */
+const BACKLOG = 4_096;
 
 /** Binds a port with the fastest listener of this runtime. In Deno, it throws if that fails. */
 export function listenHttp(options: ListenOptions, handler: (request: Request) => Promise<Response>): HttpListener {
   const serve = findServeConnection();
   if (serve === undefined) return serveInNode(options, handler);
-  const { cert, hostname, key = "", maxNativeConnections = Infinity, port } = options;
+  const { cert, hostname, key = "", maxConnections = Infinity, port } = options;
+  const at = { hostname, port, tcpBacklog: BACKLOG };
   const listener = cert === undefined
-    ? Deno.listen({ hostname, port })
-    : Deno.listenTls({ hostname, port, cert, key, alpnProtocols: ["h2", "http/1.1"] });
-  const connections = new Set<DenoConnection | LeanConnection>();
-  let nativeCount = 0;
-  let lean: LeanServer | undefined;
+    ? Deno.listen(at)
+    : Deno.listenTls({ ...at, cert, key, alpnProtocols: ["h2", "http/1.1"] });
+  const connections = new Set<DenoConnection>();
   const failure = Promise.withResolvers<never>();
   let isListening = true;
+  let resumeAccepting = (): void => {};
   const accept = async (): Promise<void> => {
     while (isListening) {
       const accepted = await listener.accept().catch((error) =>
         CLIENT_GONE.has(error.code) ? null : Promise.reject(error)
       );
       if (accepted === null) continue;
-      const isNative = nativeCount < maxNativeConnections || cert !== undefined;
-      const connection = isNative
-        ? new DenoConnection(serve, accepted, handler, options, failure.reject)
-        : (lean ??= new LeanServer(handler, options)).serve(accepted as Deno.TcpConn);
+      if (isListening && connections.size >= maxConnections) {
+        for (const connection of connections) connection.giveWay();
+        await new Promise<void>((resolve) => resumeAccepting = resolve);
+      }
+      const connection = new DenoConnection(serve, accepted, handler, options, failure.reject);
       connections.add(connection);
-      if (isNative) nativeCount++;
       void connection.closed.then(() => {
         connections.delete(connection);
-        if (isNative) nativeCount--;
+        resumeAccepting();
       });
     }
   };
@@ -68,6 +70,7 @@ export function listenHttp(options: ListenOptions, handler: (request: Request) =
     async shutdown() {
       isListening = false;
       listener.close();
+      resumeAccepting();
       await finished.catch(() => {}); // it may still accept one connection
       for (const connection of connections) connection.drain();
       await Promise.all([...connections].map(({ closed }) => closed));
@@ -81,9 +84,13 @@ export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
   handler: (request: Request) => Promise<Response>,
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
+  const lastAnswers = new WeakMap<Socket, Promise<void>>();
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
     response.once("close", () => server.listening || server.closeIdleConnections());
-    answerNodeRequest(request, response, (request) => handler(request).catch(onError));
+    // `node:http` reports pipelined requests at once, but each must see the effects of the earlier ones.
+    const previous = lastAnswers.get(request.socket) ?? Promise.resolve();
+    lastAnswers.set(request.socket, new Promise((resolve) => response.once("close", resolve)));
+    answerNodeRequest(request, response, (request) => previous.then(() => handler(request)).catch(onError));
   };
   const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);

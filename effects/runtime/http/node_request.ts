@@ -1,11 +1,11 @@
-// Passes a request of `node:http` or `node:http2` to a function from `Request` to `Response`.
+// Passes a request of `node:http` to a function from `Request` to `Response`.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { isStreamed } from "./reply.ts";
 
 export type Handler = (request: Request) => Promise<Response>;
 
-/** Matches Deno's limit. It includes the request line, which may hold a long key. */
+/** The limit includes the request line, which may hold a long key. */
 export const MAX_HEADER_BYTES = 400_000;
 
 /** `handler` must not reject. */
@@ -20,12 +20,10 @@ async function handleRequest(incoming: IncomingMessage, outgoing: ServerResponse
   const { method = "GET", url = "/", headers } = incoming;
   const disconnected = new AbortController();
   outgoing.once("close", () => disconnected.abort());
-  // The names of HTTP/2's own fields begin with a colon, which `Request` refuses.
-  const fields = Object.entries(headers).filter(([name]) => !name.startsWith(":"));
-  const target = url.startsWith("/") ? `http://${headers.host ?? headers[":authority"] ?? "localhost"}${url}` : url;
+  const target = url.startsWith("/") ? `http://${headers.host ?? "localhost"}${url}` : url;
   const request = new Request(target, {
     method,
-    headers: fields.map(([name, value]): [string, string] => [name, String(value)]),
+    headers: Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]),
     signal: disconnected.signal,
     ...method === "GET" || method === "HEAD" ? {} : { body: bodyOf(incoming), duplex: "half" },
   });

@@ -40,7 +40,7 @@ export function serveHttp(
   handler: (request: Request) => Promise<Response>,
   parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
 ): Either<Problem, HttpServer> {
-  const { clock, idleMs, listen, logger, maxNativeConnections, tls } = parts;
+  const { clock, idleMs, listen, logger, maxConnections, tls } = parts;
   const parsed = parseAddress(listen);
   if (E.isLeft(parsed)) return cannotListen(listen, parsed.left);
   const at = parsed.right;
@@ -54,7 +54,7 @@ export function serveHttp(
     if ("Deno" in globalThis && findServeConnection() === undefined) {
       logFallback(logger, "it is missing or has changed");
     }
-    return listenHttp({ ...options, idleMs, maxNativeConnections }, handler);
+    return listenHttp({ ...options, idleMs, maxConnections }, handler);
   };
   try {
     return E.right(
@@ -77,7 +77,7 @@ function logFallback(logger: Logger, reason: string): void {
 
 type Serve = (port: number, isClosed: () => boolean) => HttpListener;
 
-interface RunningParts extends Pick<ListenOptions, "idleMs" | "maxNativeConnections"> {
+interface RunningParts extends Pick<ListenOptions, "idleMs" | "maxConnections"> {
   readonly listen: Address;
   /** Absent if the routes have neither watches nor request bodies. */
   readonly service?: Pick<HttpService, "admission" | "streams">;

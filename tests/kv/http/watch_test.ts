@@ -35,7 +35,10 @@ async function listen(
     text += chunk;
     if (text.includes(last)) break;
   }
-  return text;
+  // Without data, some clients would ignore the first id.
+  const position = 'event: position\ndata:{"type":"position"}\n';
+  assertEquals(text.slice(0, position.length + 4), `${position}id: `);
+  return text.slice(position.length);
 }
 
 serverTest("a watch reports changes under its prefix after the given event id", async (subject) => {

@@ -7,6 +7,8 @@ import { EventStreams, type ServerEvent } from "../../../effects/runtime/http/ev
 import { left, right } from "../../support/either.ts";
 import { STATUS } from "../../kv/fake_node.ts";
 
+const POSITION = 'event: position\ndata:{"type":"position"}\n';
+
 const REQUEST = new Request("http://localhost/watch");
 
 /** A node whose read barrier fails once `isLost` is set, although it still knows a leader. */
@@ -39,7 +41,7 @@ Deno.test("events are written with their ids, and every line of their data", asy
   const { clock, node } = subject();
   const all = events({ id: "2", data: "a\nb" }, { id: "3" }, { data: "c" });
   const response = right(new EventStreams(node, clock, 1).reply(REQUEST, "1", () => all));
-  assertEquals(await response.text(), "id: 1\n\nid: 2\ndata: a\ndata: b\n\ndata: c\n\n");
+  assertEquals(await response.text(), `${POSITION}id: 1\n\nid: 2\ndata: a\ndata: b\n\ndata: c\n\n`);
 });
 
 Deno.test("a client that does not read pauses the event source", async () => {
@@ -66,7 +68,7 @@ Deno.test("an idle stream sends keep-alives within Bun's idle timeout, and ends 
   const read = readerOf(
     right(new EventStreams(node, clock, 1).reply(REQUEST, "7", silence)),
   );
-  assertEquals(await read(), "id: 7\n\n");
+  assertEquals(await read(), `${POSITION}id: 7\n\n`);
   assertEquals(await clock.waitFor(read(), 6_000), ": nothing new\nid: 7\n\n");
   node.isLost = true;
   await clock.waitFor(read(), 6_000);
@@ -78,7 +80,7 @@ Deno.test("streams end when their server closes", async () => {
   const streams = new EventStreams(node, clock, 2);
   const response = right(streams.reply(REQUEST, "7", silence));
   streams.close();
-  assertEquals(await response.text(), "id: 7\n\n");
+  assertEquals(await response.text(), `${POSITION}id: 7\n\n`);
   assert(
     left(streams.reply(REQUEST, "7", silence)).status === 429,
     "a server that closes takes no more",
@@ -91,7 +93,7 @@ Deno.test("a stream ends when its token is replaced", async () => {
   const streams = new EventStreams(node, clock, 1, { token: () => O.some(token) });
   const request = new Request(REQUEST, { headers: { authorization: "Bearer old" } });
   const next = readerOf(right(streams.reply(request, "7", silence)));
-  assertEquals(await next(), "id: 7\n\n");
+  assertEquals(await next(), `${POSITION}id: 7\n\n`);
   token = "new";
   await clock.advance(5_000);
   assertEquals([await next(), streams.size], [undefined, 0]);

@@ -38,14 +38,12 @@ export function memoryShares(budget: number): MemoryShares {
   };
 }
 
-/** About what Deno's own HTTP server holds for a connection whose client does not read. */
-const NATIVE_CONNECTION_BYTES = MIB / 4;
-/** Enough for 64 clients and their monitoring. `RUNTIME_BYTES` allows for them. */
-const MIN_NATIVE_CONNECTIONS = 80;
+/** An upper estimate of what Deno's HTTP server holds for a busy connection, with its garbage. */
+const HTTP_CONNECTION_BYTES = 384 * 1_024;
 
-/** How many connections Deno's own HTTP server may serve: as many as fit a sixth of what the runtime leaves. */
-export function maxNativeConnections(budget: number): number {
-  return Math.max(Math.floor((budget - RUNTIME_BYTES) / 6 / NATIVE_CONNECTION_BYTES), MIN_NATIVE_CONNECTIONS);
+/** How many HTTP connections `serve` keeps open at once. */
+export function maxHttpConnections(budget: number): number {
+  return Math.floor((budget - RUNTIME_BYTES) / HTTP_CONNECTION_BYTES);
 }
 
 /** The container's memory limit in bytes, but at least the minimum budget. `Infinity` if there is none or it is unknown. */
