@@ -33,11 +33,6 @@ const COMMANDS: Readonly<Record<string, readonly [args: string, ...flags: string
   simulate: [""],
   explore: [""],
   conform: [""],
-  torture: ["", "-R", "-RW", "-RWN"],
-  failover: ["", "-R", "-RW", "-RWN"],
-  incidents: ["--only calm", "-R", "-RW", "-RWN"],
-  "bench-cluster": ["", "-R", "-RW", "-RWN"],
-  bench: ["W1 100"],
 };
 
 function run(flags: string, command: string): Promise<ProcessResult> {

@@ -26,6 +26,5 @@ Deno.test("a suggested command starts raftfold as it is installed", () => {
 
 Deno.test("outside a clone, a suggested command has the command's name and enough permissions", () => {
   const program = `deno run -A jsr:@raftfold/raftfold@${VERSION}/cli`;
-  assertEquals(suggestedCommand("deno task bench:cluster", JSR), `${program} bench-cluster`);
   assertEquals(suggestedCommand("deno run -A effects/cli.ts replay a", JSR), `${program} replay a`);
 });

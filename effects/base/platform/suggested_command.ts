@@ -18,7 +18,7 @@ const READ_ONLY_TASK = /^deno task (replay|explain|diff|conform)\b/;
 export function suggestedCommand(line: string, installation: Installation = currentInstallation()): string {
   const program = programOf(installation, READ_ONLY_TASK.test(line) ? "-R" : "-A");
   if (program === null) return line;
-  return line.replace(CLONE_COMMAND, (_, name: string) => `${program} ${name.replace(":", "-")}`);
+  return line.replace(CLONE_COMMAND, (_, name: string) => `${program} ${name}`);
 }
 
 /** The words before a command's name, or null in the root of a clone. */

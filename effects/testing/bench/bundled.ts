@@ -1,11 +1,9 @@
 // The tuned set-up of `bench --bundled`: a single file, V8 flags and a pre-touched heap. V8 resolves an imported function at every
 // call, which costs the reducer about a tenth of its time.
-import { pathToFileURL } from "node:url";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { bundle } from "../../replay/viewer/bundle.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { isBundled } from "../processes/self_command.ts";
 
 /** More inlining, and a large young generation that is collected on one thread. */
 export const TUNED_V8_FLAGS: readonly string[] = [
@@ -19,13 +17,11 @@ export const TUNED_V8_FLAGS: readonly string[] = [
   "--max-valid-polymorphic-map-count=5",
 ];
 
-/** Imports the workloads as a single file, bundling them first unless this program is already a bundle. */
+/** Imports the workloads as a single file. */
 export const bundledWorkloads: TaskEither<BadInput, typeof import("./workloads.ts")> = TE.tryCatch(
   async () => {
-    if (isBundled) return await import("./workloads.ts");
-    if (Deno.build.standalone) throw new Error("A compiled executable has no bundler.");
     const here = new URL("./", import.meta.url);
-    const text = await bundle(here.protocol === "file:" ? here : pathToFileURL("./"), `${here}workloads.ts`);
+    const text = await bundle(here, `${here}workloads.ts`);
     return await import(`data:text/javascript,${encodeURIComponent(text)}`);
   },
   (error) => new BadInput(`Running the workloads unbundled, which is slower. ${String(error)}`),

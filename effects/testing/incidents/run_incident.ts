@@ -4,7 +4,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
-import { selfCommand } from "../processes/self_command.ts";
+import { toolCommand } from "../../../tests/tools/tool_command.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import { RequestGenerator } from "../trials/request_generator.ts";
@@ -38,7 +38,7 @@ export function runIncident(
       electionMs: ELECTION_MS,
       heartbeatMs: ELECTION_MS / 10,
       proxied: true,
-      program: [...selfCommand(), "serve-with-faults"],
+      program: [...toolCommand(), "serve-with-faults"],
       flags: ["--record", `${folder}/recordings/{id}`],
     });
     try {

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { BadInput } from "../../base/input/bad_input.ts";
 
 /** Whether a bundler has merged this module into another file. */
-export const isBundled: boolean = isBundle(import.meta.url);
+const isBundled: boolean = isBundle(import.meta.url);
 
 /** How the current process was started. */
 export interface Launch {
@@ -17,13 +17,11 @@ export interface Launch {
   readonly args: readonly string[];
 }
 
-const COMMANDS_WITH_CHILDREN = ["start", "torture", "failover", "incidents", "bench", "bench-cluster"];
-
-/** The executable and the arguments that precede a CLI command. `flags` go to `deno run`. */
-export function selfCommand(...flags: readonly string[]): readonly string[] {
+/** The executable and the arguments that precede a CLI command. */
+export function selfCommand(): readonly string[] {
   const { args, build: { standalone } } = Deno;
   const launch = { execPath: Deno.execPath(), moduleUrl: import.meta.url, standalone, args };
-  return selfCommandFor(launch, [...lockFlags(), ...flags]);
+  return selfCommandFor(launch, lockFlags());
 }
 
 /** The tasks of a clone run in its root with its lock file. Deno does not pass that on to child processes. */
@@ -41,7 +39,7 @@ export function selfCommandFor(
 ): readonly string[] {
   const isSingleFile = standalone || isBundle(moduleUrl);
   // A wrapper that calls `main` with fixed arguments would spawn copies of itself without end.
-  if (isSingleFile && !COMMANDS_WITH_CHILDREN.includes(args[0])) {
+  if (isSingleFile && args[0] !== "start") {
     throw new BadInput("Cannot start a child process: a bundled or compiled program must pass Deno.args to main().");
   }
   if (standalone) return [execPath];

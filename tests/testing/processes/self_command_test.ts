@@ -34,7 +34,7 @@ testsThatNeed("read")("child processes of a task use the clone's lock file", () 
   assertArrayIncludes(selfCommand(), [`--lock=${lock}`, "--frozen"]);
 });
 
-releaseTest("a bundle of the CLI runs bench --bundled and simulate without any other file", async () => {
+releaseTest("a bundle of the CLI runs simulate without any other file", async () => {
   const cwd = tempDirectory();
   const run = async (...args: string[]) => {
     const { stdout } = await runDeno(["run", "-A", "raft.js", ...args], { cwd });
@@ -44,6 +44,5 @@ releaseTest("a bundle of the CLI runs bench --bundled and simulate without any o
   const [root, lock] = [new URL("../../../", import.meta.url), ["--lock", "--frozen"]];
   await runDeno(["cache", ...lock, "effects/cli.ts"], { cwd: root });
   await Deno.writeTextFile(`${cwd}/raft.js`, await bundle(root, "effects/cli.ts", ...lock));
-  assertEquals((await run("bench", "--json", "--bundled", "W1", "128")).checksum, 1171923336);
   assertEquals((await run("simulate", "--seeds", "1..2", "--seconds", "1", "--json")).tally.runs, 2);
 });

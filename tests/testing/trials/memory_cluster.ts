@@ -5,7 +5,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { OwnedCluster } from "../../../effects/cli/testing/torture.ts";
+import type { OwnedCluster } from "../../tools/commands/torture.ts";
 import type { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/mod.ts";

@@ -1,6 +1,6 @@
 // The parts of `torture`: request generation, reply parsing, durability checks and options.
 import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
-import type { TortureOptions } from "../../../effects/cli/testing/options.ts";
+import type { TortureOptions } from "../../tools/commands/options.ts";
 import { orThrow } from "../../../effects/base/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";
 import {
@@ -12,8 +12,8 @@ import {
 } from "../../../effects/testing/processes/resp_client.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
-import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
-import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
+import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../tools/commands/torture.ts";
+import { tortureCommand } from "../../tools/commands/commands.ts";
 import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";
 import { missingWrites } from "../../../effects/testing/trials/durability.ts";
 import { emptyOutcomeCounts, hasPassed, type TrialReport } from "../../../effects/testing/trials/report.ts";

@@ -1,7 +1,7 @@
 // Runs `torture` on real nodes for a few seconds. `deno task torture` runs it for longer.
 import { assertEquals } from "@std/assert";
 import { CapturedOutput } from "../../cli/captured_output.ts";
-import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
+import { tortureCommand } from "../../tools/commands/commands.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { inFolder } from "../../support/directory.ts";
 

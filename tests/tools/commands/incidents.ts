@@ -3,20 +3,20 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../base/input/bad_input.ts";
-import type { Problem } from "../../base/problem.ts";
-import { systemRandom } from "../../base/random/random.ts";
-import type { Incident } from "../../testing/incidents/incident.ts";
-import { INCIDENTS } from "../../testing/incidents/incidents.ts";
-import { checkScreen, firstScreen } from "../../testing/incidents/check_report.ts";
-import { runIncident, type RunOptions } from "../../testing/incidents/run_incident.ts";
-import { describeExpectedFinding, type ExpectedFinding } from "../../testing/incidents/expected_finding.ts";
-import { selfCommand } from "../../testing/processes/self_command.ts";
-import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
-import { type ExitCode, Failure } from "../exit_code.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import type { Problem } from "../../../effects/base/problem.ts";
+import { systemRandom } from "../../../effects/base/random/random.ts";
+import type { Incident } from "../../../effects/testing/incidents/incident.ts";
+import { INCIDENTS } from "../../../effects/testing/incidents/incidents.ts";
+import { checkScreen, firstScreen } from "../../../effects/testing/incidents/check_report.ts";
+import { runIncident, type RunOptions } from "../../../effects/testing/incidents/run_incident.ts";
+import { describeExpectedFinding, type ExpectedFinding } from "../../../effects/testing/incidents/expected_finding.ts";
+import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
+import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
+import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
+import { type Output, withProgress } from "../../../effects/cli/terminal/output.ts";
 import type { IncidentsOptions } from "./options.ts";
-import { commandLine, table } from "./report.ts";
+import { commandLine, table } from "../../../effects/cli/testing/report.ts";
 
 /** The injected faults and the output of `explain`. */
 export interface ExplainedIncident {

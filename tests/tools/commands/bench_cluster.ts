@@ -2,17 +2,18 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
-import { type Load, load, type LoadOptions, type Target } from "../../testing/bench/cluster_load.ts";
-import { raftKvTarget, withEtcd } from "../../testing/bench/server_targets.ts";
-import { measureCatchUp } from "../../testing/bench/follower_load.ts";
-import { libraryTarget, loadThrough } from "../../testing/bench/library_target.ts";
-import { combineRounds, LOAD_NAMES, namedLoads } from "../../testing/bench/loads.ts";
-import { ProcessCluster } from "../../testing/processes/cluster.ts";
-import { selfCommand } from "../../testing/processes/self_command.ts";
-import { type ExitCode, Failure } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import { attempt, type Problem } from "../../../effects/base/problem.ts";
+import { type Load, load, type LoadOptions, type Target } from "../../../effects/testing/bench/cluster_load.ts";
+import { raftKvTarget, withEtcd } from "../../../effects/testing/bench/server_targets.ts";
+import { measureCatchUp } from "../../../effects/testing/bench/follower_load.ts";
+import { libraryTarget, loadThrough } from "../../../effects/testing/bench/library_target.ts";
+import { combineRounds, LOAD_NAMES, namedLoads } from "../../../effects/testing/bench/loads.ts";
+import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
+import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
+import type { Output } from "../../../effects/cli/terminal/output.ts";
+import { toolCommand } from "../tool_command.ts";
 import type { BenchClusterOptions } from "./options.ts";
 
 interface Row extends Load {
@@ -152,7 +153,7 @@ function withCluster<A>(
       folder,
       electionMs: 1_000,
       heartbeatMs: 100,
-      program: [...selfCommand(), command],
+      program: [...command === "serve" ? selfCommand() : toolCommand(), command],
       flags: [
         "--store",
         options.store,

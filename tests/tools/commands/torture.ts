@@ -5,24 +5,33 @@ import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type Problem, reasonOf } from "../../base/problem.ts";
-import { type Random, systemRandom } from "../../base/random/random.ts";
-import { encodeHistory } from "../../testing/history/history.ts";
-import type { Verdict } from "../../testing/history/linearizable.ts";
-import { OPERATION_NAMES } from "../../testing/history/operation.ts";
-import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
-import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
-import type { TrialCluster } from "../../testing/trials/cluster.ts";
-import { type FailoverResult, measureFailover, measureStart, median } from "../../testing/trials/failover.ts";
-import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
-import { type JobTrial, measureJobFailover, measureLoneStart } from "../../testing/trials/library_failover.ts";
-import { hasPassed, type OutcomeCounts, type TrialReport } from "../../testing/trials/report.ts";
-import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
-import { type ExitCode, Failure } from "../exit_code.ts";
-import { type Output, type Progress, withProgress } from "../terminal/output.ts";
-import { listenForSignals } from "../terminal/signals.ts";
-import { type FailoverCommandOptions, LEGACY_FAULT_NAMES, type TortureOptions } from "./options.ts";
-import { commandLine, faultRows, formatCount, table, unlessDefault } from "./report.ts";
+import { type Problem, reasonOf } from "../../../effects/base/problem.ts";
+import { type Random, systemRandom } from "../../../effects/base/random/random.ts";
+import { encodeHistory } from "../../../effects/testing/history/history.ts";
+import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
+import { OPERATION_NAMES } from "../../../effects/testing/history/operation.ts";
+import { ProcessCluster, type ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
+import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
+import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
+import {
+  type FailoverResult,
+  measureFailover,
+  measureStart,
+  median,
+} from "../../../effects/testing/trials/failover.ts";
+import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
+import {
+  type JobTrial,
+  measureJobFailover,
+  measureLoneStart,
+} from "../../../effects/testing/trials/library_failover.ts";
+import { hasPassed, type OutcomeCounts, type TrialReport } from "../../../effects/testing/trials/report.ts";
+import { runTrial, type TrialOptions } from "../../../effects/testing/trials/trial.ts";
+import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
+import { type Output, type Progress, withProgress } from "../../../effects/cli/terminal/output.ts";
+import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";
+import { type FailoverCommandOptions, type TortureOptions } from "./options.ts";
+import { commandLine, faultRows, formatCount, table, unlessDefault } from "../../../effects/cli/testing/report.ts";
 
 /** The highest acceptable median failover time, in election timeouts. */
 const MAX_MEDIAN_TIMEOUTS = 2;
@@ -64,7 +73,7 @@ export function torture(
       const file = passed && history === undefined ? undefined : history ?? `${folder}/history.jsonl`;
       if (file !== undefined) Deno.writeTextFileSync(file, encodeHistory(report.history));
       const repeat = reproCommand(flags, settings.seed);
-      if (json) output.out(JSON.stringify({ good: passed, ...withLegacyNames(report), history: file ?? null, repeat }));
+      if (json) output.out(JSON.stringify({ good: passed, ...report, history: file ?? null, repeat }));
       else describe(report, { folder, file, repeat }).forEach(output.out);
       if (data === undefined && passed) Deno.removeSync(folder, { recursive: true });
       return passed ? 0 : 1;
@@ -136,12 +145,6 @@ export function reproCommand(
     store,
     leaseReads,
   });
-}
-
-/** Also reports fault counts under their legacy names, which scripts may read. */
-function withLegacyNames(report: TrialReport): TrialReport {
-  const old = Object.entries(LEGACY_FAULT_NAMES).map(([old, name]) => [old, report.faults[name]]);
-  return { ...report, faults: { ...report.faults, ...Object.fromEntries(old) } };
 }
 
 function describe(

@@ -3,13 +3,13 @@ import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
-import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../testing/bench/bundled.ts";
-import { measure, type Stopwatch, WORKLOADS } from "../../testing/bench/workloads.ts";
-import { isBundled, selfCommand } from "../../testing/processes/self_command.ts";
-import type { ExitCode } from "../exit_code.ts";
-import type { Output } from "../terminal/output.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import { attempt, type Problem } from "../../../effects/base/problem.ts";
+import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../../effects/testing/bench/bundled.ts";
+import { measure, type Stopwatch, WORKLOADS } from "../../../effects/testing/bench/workloads.ts";
+import { toolCommand } from "../tool_command.ts";
+import type { ExitCode } from "../../../effects/cli/exit_code.ts";
+import type { Output } from "../../../effects/cli/terminal/output.ts";
 import type { BenchOptions } from "./options.ts";
 
 const NODE_WORKLOAD = "W9";
@@ -24,14 +24,13 @@ export function bench({ bundled, operations, workload }: BenchOptions, output: O
   if (workload === NODE_WORKLOAD) {
     return attempt(async (): Promise<ExitCode> => {
       if (bundled) throw new BadInput(`--bundled applies only to the reducer's workloads, not to ${workload}.`);
-      const { measureAllocation } = await import("../../testing/bench/node_workload.ts");
+      const { measureAllocation } = await import("../../../effects/testing/bench/node_workload.ts");
       output.out(JSON.stringify({ workload, ...await measureAllocation(operations) }));
       return 0;
     });
   }
   if (bundled) return attempt(() => spawnTuned(workload, operations, output));
   return TE.fromIO(() => {
-    if (isBundled) output.err("note: this CLI is a bundle; a program that imports the modules is somewhat slower.");
     output.out(JSON.stringify(measure(workload, operations, clock)));
     return 0;
   });
@@ -47,7 +46,7 @@ export async function benchTuned(workload: string, operations: number, output: O
 
 // V8 reads its flags only at startup.
 async function spawnTuned(workload: string, operations: number, output: Output): Promise<ExitCode> {
-  const [program, ...args] = selfCommand(`--v8-flags=${TUNED_V8_FLAGS.join()}`);
+  const [program, ...args] = toolCommand(`--v8-flags=${TUNED_V8_FLAGS.join()}`);
   const child = await new Deno.Command(program, { args: [...args, "bench-tuned", workload, `${operations}`] }).output();
   const [stdout, stderr] = [child.stdout, child.stderr].map((bytes) => new TextDecoder().decode(bytes).trimEnd());
   if (stderr !== "") output.err(stderr);

@@ -1,0 +1,50 @@
+// Parses a command line, and runs the command that it names.
+import { Command, CommanderError } from "commander";
+import project from "../../deno.json" with { type: "json" };
+import type { AnyCommand } from "./command.ts";
+import { type ExitCode, parserExitCode } from "./exit_code.ts";
+import { type Output, withEscapedControls } from "./terminal/output.ts";
+
+export interface Program {
+  readonly name: string;
+  readonly description: string;
+  /** The commands under each heading of the help. */
+  readonly groups: Readonly<Record<string, readonly AnyCommand[]>>;
+}
+
+export async function runProgram(
+  { description, groups, name }: Program,
+  args: readonly string[],
+  output: Output,
+): Promise<ExitCode> {
+  const escaped = withEscapedControls(output);
+  let code: ExitCode = 0;
+  const done = (result: ExitCode): void => void (code = result);
+  const program = new Command(name)
+    .description(description)
+    .version(project.version)
+    .addHelpText("after", "\nExit codes: 0 success, 1 a problem was found, 2 invalid usage or input.")
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => escaped.out(text.trimEnd()),
+      writeErr: (text) => escaped.err(text.trimEnd()),
+      // The value may be a secret, as in `--token=…`.
+      outputError: (text, write) => write(text.replace(/(unknown option '[^=']*)=.*'/s, "$1'")),
+      // Fixed values keep commander from reading the environment, which most tasks have no permission for.
+      getOutHasColors: () => false,
+      getErrHasColors: () => false,
+      getOutHelpWidth: () => 100,
+      getErrHelpWidth: () => 100,
+    });
+  for (const [heading, commands] of Object.entries(groups)) {
+    program.commandsGroup(heading);
+    for (const command of commands) command.addTo(program, escaped, done);
+  }
+  try {
+    await program.parseAsync(args, { from: "user" });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    return parserExitCode(error);
+  }
+  return code;
+}
