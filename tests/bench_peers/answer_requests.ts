@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import process from "node:process";
 import { createInterface } from "node:readline";
-import { load } from "../../effects/testing/bench/cluster_load.ts";
+import { load } from "../tools/bench/cluster_load.ts";
 import type { LoadAnswer, Request } from "./protocol.ts";
 
 /** Answers the lines of standard input, and then exits. */

@@ -1,6 +1,6 @@
 // The parts of the comparison. Each measures one system for one round, on new clusters.
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuSeconds, memoryMiB } from "../../effects/testing/bench/cluster_load.ts";
+import { cpuSeconds, memoryMiB } from "../tools/bench/cluster_load.ts";
 import { Cluster, type Node, NodeFailure } from "./cluster.ts";
 import type { System } from "./systems.ts";
 

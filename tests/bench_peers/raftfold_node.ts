@@ -1,5 +1,5 @@
 // One raftfold node with default settings. Its `fileStorage` calls fsync for each batch. See protocol.ts.
-import { mapMachine } from "../../effects/testing/bench/library_target.ts";
+import { mapMachine } from "../tools/bench/library_target.ts";
 import { fileStorage, startNode, tcpTransport } from "../../mod.ts";
 import { answerRequests } from "./answer_requests.ts";
 

@@ -1,8 +1,8 @@
 // The workloads produce the same checksums as etcd-io/raft and raft-rs.
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
-import { bundledWorkloads } from "../../../effects/testing/bench/bundled.ts";
-import { measureAllocation } from "../../../effects/testing/bench/node_workload.ts";
-import { measure, type Stopwatch } from "../../../effects/testing/bench/workloads.ts";
+import { bundledWorkloads } from "../../tools/bench/bundled.ts";
+import { measureAllocation } from "../../tools/bench/node_workload.ts";
+import { measure, type Stopwatch } from "../../tools/bench/workloads.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 

@@ -5,8 +5,8 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { attempt, type Problem } from "../../../effects/base/problem.ts";
-import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../../effects/testing/bench/bundled.ts";
-import { measure, type Stopwatch, WORKLOADS } from "../../../effects/testing/bench/workloads.ts";
+import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../bench/bundled.ts";
+import { measure, type Stopwatch, WORKLOADS } from "../bench/workloads.ts";
 import { toolCommand } from "../tool_command.ts";
 import type { ExitCode } from "../../../effects/cli/exit_code.ts";
 import type { Output } from "../../../effects/cli/terminal/output.ts";
@@ -24,7 +24,7 @@ export function bench({ bundled, operations, workload }: BenchOptions, output: O
   if (workload === NODE_WORKLOAD) {
     return attempt(async (): Promise<ExitCode> => {
       if (bundled) throw new BadInput(`--bundled applies only to the reducer's workloads, not to ${workload}.`);
-      const { measureAllocation } = await import("../../../effects/testing/bench/node_workload.ts");
+      const { measureAllocation } = await import("../bench/node_workload.ts");
       output.out(JSON.stringify({ workload, ...await measureAllocation(operations) }));
       return 0;
     });

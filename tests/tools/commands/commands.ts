@@ -92,7 +92,7 @@ function addChildCommands(program: Command, output: Output): void {
     });
   program.command("serve-library [options...]", { hidden: true }).allowUnknownOption()
     .action(async (options: readonly string[]) => {
-      await (await import("../../../effects/testing/bench/library_target.ts")).serveLibraryNode(options);
+      await (await import("../bench/library_target.ts")).serveLibraryNode(options);
     });
   program.command("serve-with-faults [options...]", { hidden: true }).allowUnknownOption()
     .action(async (options: readonly string[]) => {

@@ -1,6 +1,6 @@
 // A load generator for any key-value cluster. Each client has one request in flight.
-import { systemClock, wait } from "../../base/clock/clock.ts";
-import { seededRandom } from "../../base/random/random.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
 
 /** A running cluster under test. */
 export interface Target {

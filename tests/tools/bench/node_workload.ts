@@ -2,12 +2,12 @@
 // the bytes that a write allocates, which unlike its CPU time does not depend on the machine or its load.
 import * as E from "fp-ts/lib/Either.js";
 import { getHeapStatistics } from "node:v8";
-import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
-import { startNode } from "../../runtime/start_node.ts";
-import { Problem } from "../../base/problem.ts";
-import { seededRandom } from "../../base/random/random.ts";
-import { memoryStorage } from "../../runtime/storage/memory_storage.ts";
-import { memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
+import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
+import { Problem } from "../../../effects/base/problem.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
+import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
+import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { mapMachine } from "./library_target.ts";
 
 const CALLERS = 64;

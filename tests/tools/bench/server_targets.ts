@@ -2,12 +2,12 @@
 import http2 from "node:http2";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { systemClock } from "../../base/clock/clock.ts";
-import { Problem } from "../../base/problem.ts";
-import type { ProcessCluster } from "../processes/cluster.ts";
-import { NodeProcess } from "../processes/node_process.ts";
-import { reserveAddresses } from "../processes/ports.ts";
-import { poll } from "../trials/poll.ts";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { Problem } from "../../../effects/base/problem.ts";
+import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
+import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";
+import { poll } from "../../../effects/testing/trials/poll.ts";
 import type { LoadClient, Target } from "./cluster_load.ts";
 
 export function raftKvTarget(cluster: ProcessCluster, leader: NodeId): Target {

@@ -5,15 +5,15 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { text } from "node:stream/consumers";
-import { type ClientHandler, clientHandler } from "../../runtime/client/client_handler.ts";
-import { connect, jsonCodec } from "../../runtime/client/mod.ts";
-import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import { startNode } from "../../runtime/start_node.ts";
-import type { StateMachine } from "../../machine/state_machine.ts";
-import { replicate } from "../../runtime/replicate/replicate.ts";
-import { fileStorage } from "../../runtime/storage/file_storage.ts";
-import { tcpTransport } from "../../runtime/transport/mod.ts";
-import type { ProcessCluster } from "../processes/cluster.ts";
+import { type ClientHandler, clientHandler } from "../../../effects/runtime/client/client_handler.ts";
+import { connect, jsonCodec } from "../../../effects/runtime/client/mod.ts";
+import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
+import { startNode } from "../../../effects/runtime/start_node.ts";
+import type { StateMachine } from "../../../effects/machine/state_machine.ts";
+import { replicate } from "../../../effects/runtime/replicate/replicate.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
+import { tcpTransport } from "../../../effects/runtime/transport/mod.ts";
+import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { type Load, load, type LoadClient, type LoadOptions, type Target } from "./cluster_load.ts";
 
 const codec = {
