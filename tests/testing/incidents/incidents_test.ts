@@ -7,8 +7,8 @@ import { type IncidentRunner, incidents } from "../../tools/commands/incidents.t
 import { incidentsCommand } from "../../tools/commands/commands.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Cause, Finding } from "../../../effects/runtime/findings/finding.ts";
-import { checkScreen } from "../../../effects/testing/incidents/check_report.ts";
-import type { ExpectedFinding } from "../../../effects/testing/incidents/expected_finding.ts";
+import { checkScreen } from "../../tools/incidents/check_report.ts";
+import type { ExpectedFinding } from "../../tools/incidents/expected_finding.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

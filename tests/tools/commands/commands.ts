@@ -96,7 +96,7 @@ function addChildCommands(program: Command, output: Output): void {
     });
   program.command("serve-with-faults [options...]", { hidden: true }).allowUnknownOption()
     .action(async (options: readonly string[]) => {
-      await import("../../../effects/testing/incidents/faulty_machine.ts");
+      await import("../incidents/faulty_machine.ts");
       const { main } = await import("../../../effects/cli.ts");
       Deno.exit(await main(["serve", ...options]));
     });

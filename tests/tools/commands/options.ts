@@ -20,7 +20,7 @@ import {
 } from "../../../effects/cli/parameter.ts";
 import { STORES } from "../../../effects/kv/serve/settings.ts";
 import { LOAD_NAMES } from "../bench/loads.ts";
-import { INCIDENTS } from "../../../effects/testing/incidents/incidents.ts";
+import { INCIDENTS } from "../incidents/incidents.ts";
 import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
 

@@ -3,7 +3,7 @@
 //
 // deno-lint-ignore-file sentences/no-reading -- the wording that another process prints is what this file tests
 import type { NodeId } from "../../../core/entry.ts";
-import type { Cause } from "../../runtime/findings/finding.ts";
+import type { Cause } from "../../../effects/runtime/findings/finding.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 
 /** The allowed error of a reported time. */

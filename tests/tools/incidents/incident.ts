@@ -2,15 +2,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { wait } from "../../base/clock/clock.ts";
-import type { MemberStatus } from "../../runtime/node/contract/raft_node.ts";
-import { Problem } from "../../base/problem.ts";
-import type { Random } from "../../base/random/random.ts";
-import { HistoryRecorder } from "../history/history.ts";
-import type { ProcessCluster } from "../processes/cluster.ts";
-import { KvClient } from "../trials/kv_client.ts";
-import type { LinkFault } from "../trials/links.ts";
-import { deadline, poll } from "../trials/poll.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
+import type { MemberStatus } from "../../../effects/runtime/node/contract/raft_node.ts";
+import { Problem } from "../../../effects/base/problem.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
+import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { KvClient } from "../../../effects/testing/trials/kv_client.ts";
+import type { LinkFault } from "../../../effects/testing/trials/links.ts";
+import { deadline, poll } from "../../../effects/testing/trials/poll.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
 

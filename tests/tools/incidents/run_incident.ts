@@ -1,13 +1,13 @@
 // Runs one incident on a cluster of recording processes.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
-import { HistoryRecorder } from "../history/history.ts";
-import { ProcessCluster } from "../processes/cluster.ts";
-import { toolCommand } from "../../../tests/tools/tool_command.ts";
-import { randomStream } from "../trials/random_stream.ts";
-import { KvClient } from "../trials/kv_client.ts";
-import { RequestGenerator } from "../trials/request_generator.ts";
+import { BadInput } from "../../../effects/base/input/bad_input.ts";
+import { attempt, type Problem } from "../../../effects/base/problem.ts";
+import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { toolCommand } from "../tool_command.ts";
+import { randomStream } from "../../../effects/testing/trials/random_stream.ts";
+import { KvClient } from "../../../effects/testing/trials/kv_client.ts";
+import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
 import { type Incident, IncidentContext } from "./incident.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 

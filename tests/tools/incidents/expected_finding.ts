@@ -1,6 +1,6 @@
 // The ground truth of an injected incident.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Cause } from "../../runtime/findings/finding.ts";
+import type { Cause } from "../../../effects/runtime/findings/finding.ts";
 
 export interface ExpectedFinding {
   readonly cause: Cause["type"];

@@ -6,9 +6,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { cpSync, renameSync, rmSync } from "node:fs";
-import { orThrow, Problem } from "../../base/problem.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
-import { parseAddress } from "../../runtime/transport/address.ts";
+import { orThrow, Problem } from "../../../effects/base/problem.ts";
+import type { Address } from "../../../effects/runtime/storage/storage.ts";
+import { parseAddress } from "../../../effects/runtime/transport/address.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 import type { Incident } from "./incident.ts";
 

@@ -1,7 +1,7 @@
 // Preloaded into an unmodified node to inject a slow disk, a wrong clock or invalid heartbeats. A file beside the
 // node's data directory controls the faults.
 import fs from "node:fs";
-import { OpenTcpTransport } from "../../runtime/transport/tcp/open_tcp_transport.ts";
+import { OpenTcpTransport } from "../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
 
 const POLL_INTERVAL_MS = 20;
