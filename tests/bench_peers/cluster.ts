@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Reservation, reserveAddresses } from "../../effects/testing/processes/ports.ts";
+import { type Reservation, reserveAddresses } from "../tools/processes/ports.ts";
 import type { LoadAnswer, LoadRequest, ProbeRequest, Request } from "./protocol.ts";
 import type { System } from "./systems.ts";
 

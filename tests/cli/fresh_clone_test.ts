@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { fileURLToPath } from "node:url";
 import project from "../../deno.json" with { type: "json" };
 import importMap from "../../import_map.json" with { type: "json" };
-import { NodeProcess } from "../../effects/testing/processes/node_process.ts";
+import { NodeProcess } from "../tools/processes/node_process.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { runDeno } from "../support/process.ts";
 import { inFolder } from "../support/directory.ts";

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { bundle } from "../../effects/replay/viewer/bundle.ts";
-import { reserveAddresses } from "../../effects/testing/processes/ports.ts";
+import { reserveAddresses } from "../tools/processes/ports.ts";
 import { credentials } from "./launch.ts";
 
 const HELP = `Usage: deno run -A tests/soak/dead_peer.ts deno|node|bun plain|tls MINUTES

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { bundle } from "../../effects/replay/viewer/bundle.ts";
-import { reserveAddresses } from "../../effects/testing/processes/ports.ts";
+import { reserveAddresses } from "../tools/processes/ports.ts";
 import type { TlsFiles } from "../../mod.ts";
 import { makeAuthority, makeCertificate } from "../runtime/transport/certificates.ts";
 import type { Usage } from "./growth.ts";

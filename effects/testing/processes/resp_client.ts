@@ -1,15 +1,12 @@
 // A small RESP client with pipelining and per-request deadlines.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import type { Socket } from "../../kv/redis/socket.ts";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
-import type { Connection } from "../trials/cluster.ts";
 
 export type RespOutcome =
   /** The server answered, perhaps with an error. */
@@ -134,27 +131,6 @@ const NOT_EXECUTED_CODES: ReadonlySet<string> = new Set(["ERR", "NOTLEADER", "RE
 const FAILED: OperationOutcome = { ok: false, output: null };
 const UNKNOWN: OperationOutcome = { ok: null, output: null };
 
-export function respConnection(client: RespClient): Connection {
-  return {
-    invoke: async (request, timeoutMs) => outcomeOf(request, await client.ask(toRedisCommand(request), timeoutMs)),
-    localValues: (keys, timeoutMs) => localValues(client, keys, timeoutMs),
-  };
-}
-
-async function localValues(
-  client: RespClient,
-  keys: readonly string[],
-  timeoutMs: number,
-): Promise<Option<readonly (string | null)[]>> {
-  const words = [["READONLY"], ...keys.map((key) => ["GET", key]), ["READWRITE"]];
-  const [readOnly, ...outcomes] = await Promise.all(words.map((request) => client.ask(request, timeoutMs)));
-  if (readOnly.type !== "Reply") return O.none;
-  const values = outcomes.slice(0, -1).flatMap((outcome) =>
-    outcome.type === "Reply" && isValue(outcome.reply) ? [outcome.reply] : []
-  );
-  return values.length === keys.length ? O.some(values) : O.none;
-}
-
 export function toRedisCommand({ op, key, value, expect }: OperationRequest): readonly string[] {
   const text = value ?? "";
   switch (op) {
@@ -191,7 +167,7 @@ function outputOf({ op, expect }: OperationRequest, reply: Reply): string | null
   throw new Error(`Unexpected reply to ${op}: ${JSON.stringify(reply)}.`);
 }
 
-function isValue(reply: Reply): reply is string | null {
+export function isValue(reply: Reply): reply is string | null {
   return typeof reply === "string" || reply === null;
 }
 

@@ -4,7 +4,7 @@ import { systemClock, wait } from "../../base/clock/clock.ts";
 import { silentLogger } from "../../base/logging/logger.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { type ClusterMember, type MemberOptions, replicate, runOnLeader } from "../../runtime/replicate/mod.ts";
-import { reserveAddresses } from "../processes/ports.ts";
+import { reserveAddresses } from "../../../tests/tools/processes/ports.ts";
 
 export interface LibraryFailoverOptions {
   /** An existing directory for the data. */

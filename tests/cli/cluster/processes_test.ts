@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
-import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
+import { NodeProcess, type ReadyLine } from "../../tools/processes/node_process.ts";
 import { freeAddresses, freePortsForStart } from "../../support/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { CapturedOutput } from "../captured_output.ts";

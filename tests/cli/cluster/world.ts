@@ -10,7 +10,7 @@ import type { KvAnswer, KvCommand } from "../../../effects/kv/mod.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import type { Problem } from "../../../effects/base/problem.ts";
-import { type Reservation, reserveAddresses } from "../../../effects/testing/processes/ports.ts";
+import { type Reservation, reserveAddresses } from "../../tools/processes/ports.ts";
 import { type RaftKvNode, startRaftKvNode } from "../../../effects/kv/serve/raftkv_node.ts";
 import { bytes } from "../../support/bytes.ts";
 import { right } from "../../support/either.ts";

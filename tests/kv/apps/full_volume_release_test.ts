@@ -4,7 +4,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertMatch } from "@s
 import type { Redis } from "ioredis";
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { left, right, some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { randomWrites } from "../machine/random_writes.ts";

@@ -1,9 +1,9 @@
 // Runs a workload through failovers of RaftKV or Redis.
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
-import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
+import { NodeProcess } from "../../tools/processes/node_process.ts";
 import { freeAddresses } from "../../support/ports.ts";
-import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
+import { ProxiedNetwork } from "../../tools/processes/proxy.ts";
 import { right, some } from "../../support/either.ts";
 import { run } from "../redis/real_clients.ts";
 import { inFolder } from "../../support/directory.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { right, some } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { waitFor } from "../../support/wait.ts";

@@ -1,5 +1,5 @@
 // RaftKV processes whose data directories are small volumes, in a mount namespace of their own.
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { right } from "../../support/either.ts";
 import { RELEASE, runsReleaseTests, testsIf } from "../../support/tiers.ts";

@@ -6,7 +6,7 @@ import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { type Reply, ReplyError, RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import {
   CATCHES_UP,

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { inFolder } from "../../support/directory.ts";
 import { right, some } from "../../support/either.ts";
 import { runProcess } from "../../support/process.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
-import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
+import { ProxiedNetwork } from "../../tools/processes/proxy.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";

@@ -2,7 +2,7 @@
 //
 //     deno run -A tests/runtime/replicate/start_job_cost.ts [takeover|idle] [deno|node|bun]…
 import { setTimeout as delay } from "node:timers/promises";
-import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";
+import { reserveAddresses } from "../../tools/processes/ports.ts";
 import { JobWorkers, type WorkerProcess } from "../jobs/job_workers.ts";
 import { type Runtime, RUNTIME_NAMES } from "./runtimes.ts";
 

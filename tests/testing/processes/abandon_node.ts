@@ -1,5 +1,5 @@
 // Starts a fake node, prints its address and waits to be killed.
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { fakeCluster } from "./fake.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "raftfold-test-" });

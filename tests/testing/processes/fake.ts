@@ -1,6 +1,6 @@
 // Clusters of fake node processes.
 import { fileURLToPath } from "node:url";
-import type { ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessClusterOptions } from "../../tools/processes/cluster.ts";
 
 /** The command line of a fake node, for `ProcessCluster`. */
 export const FAKE_NODE: readonly string[] = [

@@ -1,7 +1,7 @@
 // The proxies between nodes forward, drop and delay bytes per direction.
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
-import { identifySender, ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
+import { identifySender, ProxiedNetwork } from "../../tools/processes/proxy.ts";
 import { beginFrame, endFrame, Writer } from "../../../effects/wire/mod.ts";
 import { writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import * as O from "fp-ts/lib/Option.js";

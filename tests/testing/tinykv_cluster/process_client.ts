@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ColumnFamily } from "../../../effects/kv/mod.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import type { LogStatus, StoreClient } from "./scripts.ts";
 

@@ -1,7 +1,7 @@
 // The two scripted cluster tests of TinyKV, on real processes with proxies between them, with TinyKV's timeouts.
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { ProcessClient } from "./process_client.ts";
 import { onePartition, oneSnapshot } from "./scripts.ts";
 import { ELECTION_MS, HEARTBEAT_MS } from "./setup.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { type FailoverOptions, measureFailover, median } from "../../../effects/testing/trials/failover.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { failover } from "../../tools/commands/torture.ts";

@@ -9,7 +9,7 @@ import { tortureCommand } from "../../tools/commands/commands.ts";
 import { torture } from "../../tools/commands/torture.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { decodeHistory, type Operation } from "../../../effects/testing/history/mod.ts";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
 import { findLostWrites, runTrial } from "../../../effects/testing/trials/trial.ts";
 import { right } from "../../support/either.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../processes/cluster.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 
 /** The writes that a follower misses while it is down. */

@@ -13,7 +13,7 @@ import type { StateMachine } from "../../../effects/machine/state_machine.ts";
 import { replicate } from "../../../effects/runtime/replicate/replicate.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { tcpTransport } from "../../../effects/runtime/transport/mod.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../processes/cluster.ts";
 import { type Load, load, type LoadClient, type LoadOptions, type Target } from "./cluster_load.ts";
 
 const codec = {

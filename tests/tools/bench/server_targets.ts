@@ -4,9 +4,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { Problem } from "../../../effects/base/problem.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
-import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
-import { reserveAddresses } from "../../../effects/testing/processes/ports.ts";
+import type { ProcessCluster } from "../processes/cluster.ts";
+import { NodeProcess } from "../processes/node_process.ts";
+import { reserveAddresses } from "../processes/ports.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
 import type { LoadClient, Target } from "./cluster_load.ts";
 

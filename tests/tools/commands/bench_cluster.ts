@@ -9,7 +9,7 @@ import { raftKvTarget, withEtcd } from "../bench/server_targets.ts";
 import { measureCatchUp } from "../bench/follower_load.ts";
 import { libraryTarget, loadThrough } from "../bench/library_target.ts";
 import { combineRounds, LOAD_NAMES, namedLoads } from "../bench/loads.ts";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../processes/cluster.ts";
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
 import type { Output } from "../../../effects/cli/terminal/output.ts";

@@ -10,7 +10,7 @@ import { type Random, systemRandom } from "../../../effects/base/random/random.t
 import { encodeHistory } from "../../../effects/testing/history/history.ts";
 import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
 import { OPERATION_NAMES } from "../../../effects/testing/history/operation.ts";
-import { ProcessCluster, type ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster, type ProcessClusterOptions } from "../processes/cluster.ts";
 import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
 import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
 import {

@@ -7,7 +7,7 @@ import type { MemberStatus } from "../../../effects/runtime/node/contract/raft_n
 import { Problem } from "../../../effects/base/problem.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
 import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
-import type { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import type { ProcessCluster } from "../processes/cluster.ts";
 import { KvClient } from "../../../effects/testing/trials/kv_client.ts";
 import type { LinkFault } from "../../../effects/testing/trials/links.ts";
 import { deadline, poll } from "../../../effects/testing/trials/poll.ts";

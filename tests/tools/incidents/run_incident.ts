@@ -3,7 +3,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { attempt, type Problem } from "../../../effects/base/problem.ts";
 import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
-import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
+import { ProcessCluster } from "../processes/cluster.ts";
 import { toolCommand } from "../tool_command.ts";
 import { randomStream } from "../../../effects/testing/trials/random_stream.ts";
 import { KvClient } from "../../../effects/testing/trials/kv_client.ts";

@@ -1,8 +1,8 @@
 // A node in a child process that can be stopped, paused and killed.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import { isInstance } from "../../base/realm.ts";
-import { TextLineStream } from "./lines.ts";
+import { isInstance } from "../../../effects/base/realm.ts";
+import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
 export interface ReadyLine {

@@ -2,8 +2,8 @@
 //
 // A port is unbound until its node starts, and again while the node is down. To keep concurrent test runs from picking
 // it meanwhile, its owner listens on a second port that serves as its lock.
-import { type Random, systemRandom } from "../../base/random/random.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
+import { type Random, systemRandom } from "../../../effects/base/random/random.ts";
+import type { Address } from "../../../effects/runtime/storage/storage.ts";
 
 /** The ports, followed by their locks, lie below the ephemeral ports, so that no connection takes one. */
 const FIRST_PORT = 10_000;

@@ -4,11 +4,11 @@
 // read from the first frame of each connection, so each direction of a link can have its own faults.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../../base/clock/clock.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
-import { readPacket } from "../../runtime/transport/tcp/packet.ts";
-import { decode, frameAt } from "../../wire/mod.ts";
-import { type Link, Links } from "../trials/links.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import type { Address } from "../../../effects/runtime/storage/storage.ts";
+import { readPacket } from "../../../effects/runtime/transport/tcp/packet.ts";
+import { decode, frameAt } from "../../../effects/wire/mod.ts";
+import { type Link, Links } from "../../../effects/testing/trials/links.ts";
 
 export interface NetworkOptions {
   /** The real listen address of each node. */

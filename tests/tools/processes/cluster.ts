@@ -5,16 +5,17 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { type Clock, systemClock } from "../../base/clock/clock.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
+import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
+import type { Address } from "../../../effects/runtime/storage/storage.ts";
 import { type IdentifySender, ProxiedNetwork } from "./proxy.ts";
 import { NodeProcess, type ReadyLine } from "./node_process.ts";
-import { selfCommand } from "./self_command.ts";
+import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { type Reservation, reserveAddresses } from "./ports.ts";
-import { RespClient, respConnection } from "./resp_client.ts";
-import { type Connection, startAll, type TrialCluster } from "../trials/cluster.ts";
-import { Links } from "../trials/links.ts";
-import { poll } from "../trials/poll.ts";
+import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { respConnection } from "./resp_connection.ts";
+import { type Connection, startAll, type TrialCluster } from "../../../effects/testing/trials/cluster.ts";
+import { Links } from "../../../effects/testing/trials/links.ts";
+import { poll } from "../../../effects/testing/trials/poll.ts";
 
 export interface ProcessClusterOptions {
   readonly nodes: number;
