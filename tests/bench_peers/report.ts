@@ -1,5 +1,5 @@
 // Turns the samples of all rounds into medians and ratios.
-import { median } from "../../effects/testing/trials/failover.ts";
+import { median } from "../tools/trials/failover.ts";
 import type { Sample } from "./parts.ts";
 
 export interface SystemSample extends Sample {

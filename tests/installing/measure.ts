@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { Command } from "commander";
 import project from "../../deno.json" with { type: "json" };
-import { median } from "../../effects/testing/trials/failover.ts";
+import { median } from "../tools/trials/failover.ts";
 import { pack, runIn } from "../frameworks/install.ts";
 import { sharedDirectory } from "../support/directory.ts";
 

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ColumnFamily } from "../../../effects/kv/mod.ts";
-import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
+import type { TrialCluster } from "../../tools/trials/cluster.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import { right } from "../../support/either.ts";
 

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { ProcessCluster } from "../../tools/processes/cluster.ts";
-import { type FailoverOptions, measureFailover, median } from "../../../effects/testing/trials/failover.ts";
+import { type FailoverOptions, measureFailover, median } from "../../tools/trials/failover.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { failover } from "../../tools/commands/torture.ts";
 import { failoverCommand } from "../../tools/commands/commands.ts";

@@ -9,10 +9,10 @@ import type { OwnedCluster } from "../../tools/commands/torture.ts";
 import type { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/mod.ts";
-import type { Connection } from "../../../effects/testing/trials/cluster.ts";
+import type { Connection } from "../../tools/trials/cluster.ts";
 import { Links } from "../../../effects/testing/trials/links.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
-import { poll } from "../../../effects/testing/trials/poll.ts";
+import { poll } from "../../tools/trials/poll.ts";
 import { Store } from "../history/store.ts";
 
 /** The bugs that can be planted. Write bugs affect every 20th write on a node. */

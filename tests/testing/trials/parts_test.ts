@@ -15,9 +15,9 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../tools/commands/torture.ts";
 import { tortureCommand } from "../../tools/commands/commands.ts";
 import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";
-import { missingWrites } from "../../../effects/testing/trials/durability.ts";
-import { emptyOutcomeCounts, hasPassed, type TrialReport } from "../../../effects/testing/trials/report.ts";
-import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
+import { missingWrites } from "../../tools/trials/durability.ts";
+import { emptyOutcomeCounts, hasPassed, type TrialReport } from "../../tools/trials/report.ts";
+import { RequestGenerator } from "../../tools/trials/request_generator.ts";
 
 Deno.test("clients have shared keys, one private key each, and unique values", () => {
   const workload = new RequestGenerator("r0-");

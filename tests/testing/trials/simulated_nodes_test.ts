@@ -4,8 +4,8 @@ import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { runScript } from "../sim/simulated_cluster.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
-import type { TrialReport } from "../../../effects/testing/trials/report.ts";
-import { runTrial } from "../../../effects/testing/trials/trial.ts";
+import type { TrialReport } from "../../tools/trials/report.ts";
+import { runTrial } from "../../tools/trials/trial.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 

@@ -11,7 +11,7 @@ import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { decodeHistory, type Operation } from "../../../effects/testing/history/mod.ts";
 import { ProcessCluster } from "../../tools/processes/cluster.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
-import { findLostWrites, runTrial } from "../../../effects/testing/trials/trial.ts";
+import { findLostWrites, runTrial } from "../../tools/trials/trial.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

@@ -7,7 +7,7 @@ import { Problem } from "../../../effects/base/problem.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { NodeProcess } from "../processes/node_process.ts";
 import { reserveAddresses } from "../processes/ports.ts";
-import { poll } from "../../../effects/testing/trials/poll.ts";
+import { poll } from "../trials/poll.ts";
 import type { LoadClient, Target } from "./cluster_load.ts";
 
 export function raftKvTarget(cluster: ProcessCluster, leader: NodeId): Target {

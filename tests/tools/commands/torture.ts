@@ -12,21 +12,12 @@ import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
 import { OPERATION_NAMES } from "../../../effects/testing/history/operation.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../processes/cluster.ts";
 import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
-import type { TrialCluster } from "../../../effects/testing/trials/cluster.ts";
-import {
-  type FailoverResult,
-  measureFailover,
-  measureStart,
-  median,
-} from "../../../effects/testing/trials/failover.ts";
+import type { TrialCluster } from "../trials/cluster.ts";
+import { type FailoverResult, measureFailover, measureStart, median } from "../trials/failover.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
-import {
-  type JobTrial,
-  measureJobFailover,
-  measureLoneStart,
-} from "../../../effects/testing/trials/library_failover.ts";
-import { hasPassed, type OutcomeCounts, type TrialReport } from "../../../effects/testing/trials/report.ts";
-import { runTrial, type TrialOptions } from "../../../effects/testing/trials/trial.ts";
+import { type JobTrial, measureJobFailover, measureLoneStart } from "../trials/library_failover.ts";
+import { hasPassed, type OutcomeCounts, type TrialReport } from "../trials/report.ts";
+import { runTrial, type TrialOptions } from "../trials/trial.ts";
 import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
 import { type Output, type Progress, withProgress } from "../../../effects/cli/terminal/output.ts";
 import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";

@@ -8,9 +8,9 @@ import { Problem } from "../../../effects/base/problem.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
 import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
-import { KvClient } from "../../../effects/testing/trials/kv_client.ts";
+import { KvClient } from "../trials/kv_client.ts";
 import type { LinkFault } from "../../../effects/testing/trials/links.ts";
-import { deadline, poll } from "../../../effects/testing/trials/poll.ts";
+import { deadline, poll } from "../trials/poll.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
 

@@ -6,8 +6,8 @@ import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
 import { toolCommand } from "../tool_command.ts";
 import { randomStream } from "../../../effects/testing/trials/random_stream.ts";
-import { KvClient } from "../../../effects/testing/trials/kv_client.ts";
-import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
+import { KvClient } from "../trials/kv_client.ts";
+import { RequestGenerator } from "../trials/request_generator.ts";
 import { type Incident, IncidentContext } from "./incident.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";
 

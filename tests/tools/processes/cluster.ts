@@ -13,9 +13,9 @@ import { selfCommand } from "../../../effects/testing/processes/self_command.ts"
 import { type Reservation, reserveAddresses } from "./ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { respConnection } from "./resp_connection.ts";
-import { type Connection, startAll, type TrialCluster } from "../../../effects/testing/trials/cluster.ts";
+import { type Connection, startAll, type TrialCluster } from "../trials/cluster.ts";
 import { Links } from "../../../effects/testing/trials/links.ts";
-import { poll } from "../../../effects/testing/trials/poll.ts";
+import { poll } from "../trials/poll.ts";
 
 export interface ProcessClusterOptions {
   readonly nodes: number;

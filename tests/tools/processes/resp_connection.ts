@@ -1,7 +1,7 @@
 // A trial's connection to a node process.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Connection } from "../../../effects/testing/trials/cluster.ts";
+import type { Connection } from "../trials/cluster.ts";
 import { isValue, outcomeOf, type RespClient, toRedisCommand } from "../../../effects/testing/processes/resp_client.ts";
 
 export function respConnection(client: RespClient): Connection {

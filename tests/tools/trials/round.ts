@@ -3,21 +3,26 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { wait } from "../../base/clock/clock.ts";
-import { groupBy } from "../../base/group_by.ts";
-import type { Random } from "../../base/random/random.ts";
-import { HistoryRecorder } from "../history/history.ts";
-import { checkLinearizable, type Verdict } from "../history/linearizable.ts";
-import type { Operation } from "../history/operation.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
+import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { checkLinearizable, type Verdict } from "../../../effects/testing/history/linearizable.ts";
+import type { Operation } from "../../../effects/testing/history/operation.ts";
 import type { TrialCluster } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
-import { generateEvents } from "./schedule.ts";
-import { type ClusterFault, emptyFaultCounts, type FaultName } from "./faults.ts";
+import { generateEvents } from "../../../effects/testing/trials/schedule.ts";
+import { type ClusterFault, emptyFaultCounts, type FaultName } from "../../../effects/testing/trials/faults.ts";
 import { KvClient, type KvClientOptions } from "./kv_client.ts";
-import type { Links } from "./links.ts";
-import { type FaultyCluster, type FaultyHost, isClusterEvent, Nemesis } from "./nemesis.ts";
+import type { Links } from "../../../effects/testing/trials/links.ts";
+import {
+  type FaultyCluster,
+  type FaultyHost,
+  isClusterEvent,
+  Nemesis,
+} from "../../../effects/testing/trials/nemesis.ts";
 import { deadline } from "./poll.ts";
-import { randomStream } from "./random_stream.ts";
+import { randomStream } from "../../../effects/testing/trials/random_stream.ts";
 import { isPrivateKey, RequestGenerator } from "./request_generator.ts";
 
 export interface RoundOptions {

@@ -2,12 +2,12 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Random } from "../../base/random/random.ts";
-import type { HistoryRecorder } from "../history/history.ts";
-import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
-import { Client, type Endpoint, type RequestSource } from "./client.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
+import type { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
+import { Client, type Endpoint, type RequestSource } from "../../../effects/testing/trials/client.ts";
 import type { Connection, TrialCluster } from "./cluster.ts";
-import { wait } from "../../base/clock/clock.ts";
+import { wait } from "../../../effects/base/clock/clock.ts";
 
 export interface KvClientOptions {
   readonly client: number;

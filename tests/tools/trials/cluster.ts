@@ -3,9 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Clock } from "../../base/clock/clock.ts";
-import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
-import type { Links } from "./links.ts";
+import type { Clock } from "../../../effects/base/clock/clock.ts";
+import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
+import type { Links } from "../../../effects/testing/trials/links.ts";
 
 /** A cluster of RaftKV nodes. */
 export interface TrialCluster {

@@ -1,7 +1,7 @@
 // The result of a fault-injection trial.
-import type { Verdict } from "../history/linearizable.ts";
-import type { Operation, OperationName } from "../history/operation.ts";
-import type { FaultName } from "./faults.ts";
+import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
+import type { Operation, OperationName } from "../../../effects/testing/history/operation.ts";
+import type { FaultName } from "../../../effects/testing/trials/faults.ts";
 
 /** The number of requests by outcome. */
 export interface OutcomeCounts {

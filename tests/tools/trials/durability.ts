@@ -1,5 +1,5 @@
 // Checks that acknowledged writes survive, using keys to which a single client appends.
-import type { Operation } from "../history/operation.ts";
+import type { Operation } from "../../../effects/testing/history/operation.ts";
 
 /**
  * Compares a key's final `value` with one client's `appends` and returns the problems. Acknowledged appends must appear

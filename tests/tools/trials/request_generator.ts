@@ -1,7 +1,7 @@
 // Generates a trial's requests: reads and writes of shared keys with unique values, and appends to one private key per
 // client.
-import type { OperationName, OperationOutcome, OperationRequest } from "../history/operation.ts";
-import type { Random } from "../../base/random/random.ts";
+import type { OperationName, OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
+import type { Random } from "../../../effects/base/random/random.ts";
 
 /** The number of string keys and of counter keys. */
 const STRING_KEYS = 8;

@@ -1,10 +1,15 @@
 // Measures two waits of library users in this process, with real sockets and files: the failover of a job, and the start
 // of a lone store.
-import { systemClock, wait } from "../../base/clock/clock.ts";
-import { silentLogger } from "../../base/logging/logger.ts";
-import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import { type ClusterMember, type MemberOptions, replicate, runOnLeader } from "../../runtime/replicate/mod.ts";
-import { reserveAddresses } from "../../../tests/tools/processes/ports.ts";
+import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
+import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
+import {
+  type ClusterMember,
+  type MemberOptions,
+  replicate,
+  runOnLeader,
+} from "../../../effects/runtime/replicate/mod.ts";
+import { reserveAddresses } from "../processes/ports.ts";
 
 export interface LibraryFailoverOptions {
   /** An existing directory for the data. */

@@ -2,15 +2,15 @@
 // must recover and the history must be linearizable.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { groupBy } from "../../base/group_by.ts";
-import { seededRandom } from "../../base/random/random.ts";
-import { HistoryRecorder } from "../history/history.ts";
-import type { Verdict } from "../history/linearizable.ts";
-import type { Operation } from "../history/operation.ts";
+import { groupBy } from "../../../effects/base/group_by.ts";
+import { seededRandom } from "../../../effects/base/random/random.ts";
+import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
+import type { Operation } from "../../../effects/testing/history/operation.ts";
 import { KvClient } from "./kv_client.ts";
 import { startAll } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
-import { emptyFaultCounts, FAULT_NAMES } from "./faults.ts";
+import { emptyFaultCounts, FAULT_NAMES } from "../../../effects/testing/trials/faults.ts";
 import { deadline } from "./poll.ts";
 import { countOperations, emptyOutcomeCounts, type TrialReport } from "./report.ts";
 import { type RoundOptions, type RoundResult, runRound } from "./round.ts";

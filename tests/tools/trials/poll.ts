@@ -1,7 +1,7 @@
 // Polling and deadlines on an injected clock.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Clock, wait } from "../../base/clock/clock.ts";
+import { type Clock, wait } from "../../../effects/base/clock/clock.ts";
 
 /** Calls `ask` every `everyMs` milliseconds until it returns a value or `timeoutMs` has passed. */
 export async function poll<A>(
