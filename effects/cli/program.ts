@@ -1,6 +1,6 @@
 // Parses a command line, and runs the command that it names.
 import { Command, CommanderError } from "commander";
-import project from "../../deno.json" with { type: "json" };
+import { VERSION } from "../base/version.ts";
 import type { AnyCommand } from "./command.ts";
 import { type ExitCode, parserExitCode } from "./exit_code.ts";
 import { type Output, withEscapedControls } from "./terminal/output.ts";
@@ -22,7 +22,7 @@ export async function runProgram(
   const done = (result: ExitCode): void => void (code = result);
   const program = new Command(name)
     .description(description)
-    .version(project.version)
+    .version(VERSION)
     .addHelpText("after", "\nExit codes: 0 success, 1 a problem was found, 2 invalid usage or input.")
     .exitOverride()
     .configureOutput({

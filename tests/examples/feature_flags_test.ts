@@ -1,6 +1,6 @@
 /** The feature flags of `docs/examples`. */
 import { assertEquals } from "@std/assert";
-import { TextLineStream } from "../../effects/testing/processes/lines.ts";
+import { linesOf } from "../support/lines.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
@@ -11,7 +11,7 @@ releaseTest("each change is delivered once across a leader crash", async () => {
   /** Reads events from `url` until `count` changes have arrived in total. */
   const listen = async (url: string, count: number): Promise<void> => {
     const { body } = await fetch(`${url}/changes`, { headers: { "Last-Event-ID": last } });
-    const lines = body?.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()) ?? [];
+    const lines = linesOf(body!);
     for await (const line of lines) {
       if (line.startsWith("data: ")) {
         told.push(...changesIn(line.slice(6)));

@@ -5,7 +5,7 @@
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { NodeId } from "../../core/entry.ts";
-import { TextLineStream } from "../../effects/testing/processes/lines.ts";
+import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
@@ -83,7 +83,7 @@ class Member {
   constructor([program, ...args]: readonly string[]) {
     this.#process = spawnProcess(program, args, { stdin: "piped", stdout: "piped", stderr: "piped" });
     this.#input = this.#process.stdin.getWriter();
-    this.#sums = this.#process.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())
+    this.#sums = linesOf(this.#process.stdout)
       .getReader();
     this.#errors = new Response(this.#process.stderr).text();
   }

@@ -1,7 +1,7 @@
 // Runs the servers of docs/guides/service.md as real processes. Node 3 runs in Node, if that is installed.
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { TextLineStream } from "../../effects/testing/processes/lines.ts";
+import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
@@ -54,7 +54,7 @@ export async function serviceCluster(edit = (server: string): string => server) 
       stderr: "piped",
     });
     const lines: string[] = logs[id] = [];
-    const stderr = child.stderr.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
+    const stderr = linesOf(child.stderr);
     const logged = stderr.pipeTo(new WritableStream({ write: (line) => void lines.push(line) }));
     return { exited: logged.then(() => child.status) };
   };

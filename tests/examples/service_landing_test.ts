@@ -1,6 +1,6 @@
 // Compiles the programs of docs/guides/service.md, and runs them as real processes.
 import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
-import { TextLineStream } from "../../effects/testing/processes/lines.ts";
+import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
 import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../support/tiers.ts";
@@ -182,7 +182,7 @@ testsIf(hasNginx, RELEASE)("the service guide's changes pass nginx, and resume a
 async function* watchAmounts(port: number, lot: number): AsyncGenerator<number, void> {
   const { body, headers } = await fetch(`http://127.0.0.1:${port}/changes?lot=${lot}`);
   assertStringIncludes(headers.get("x-accel-buffering") ?? "", "no");
-  for await (const line of body!.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
+  for await (const line of linesOf(body!)) {
     if (line !== "") yield JSON.parse(line.slice("data: ".length)).amount;
   }
 }

@@ -5,7 +5,7 @@
  * @module
  */
 import { fileURLToPath } from "node:url";
-import { TextLineStream } from "../../effects/testing/processes/lines.ts";
+import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
@@ -107,7 +107,7 @@ export class ThreeProcesses {
   }
 
   async #read(output: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
-    for await (const line of output.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
+    for await (const line of linesOf(output)) {
       this.lines.push(line);
       this.#wake();
     }

@@ -1,4 +1,5 @@
 // Measures what a dead peer costs the two survivors, with default timers, beside a healthy cluster.
+import { exitWithUsage, readArguments } from "./arguments.ts";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
@@ -14,10 +15,10 @@ process's resident memory and its CPU time so far.
 Example:
   deno run -A tests/soak/dead_peer.ts deno tls 30`;
 
-const [runtime, transport, minutes] = Deno.args;
-if (!/^(deno|node|bun) (plain|tls) \d+$/.test(Deno.args.join(" "))) {
-  console.error(HELP);
-  Deno.exit(Deno.args.includes("--help") ? 0 : 2);
+const { positionals } = readArguments({}, HELP);
+const [runtime, transport, minutes] = positionals;
+if (!/^(deno|node|bun) (plain|tls) \d+$/.test(positionals.join(" "))) {
+  exitWithUsage("Name a runtime, a transport and a number of minutes.", HELP);
 }
 
 const root = await Deno.makeTempDir({ prefix: "raftfold-dead-peer-" });

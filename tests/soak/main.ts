@@ -3,6 +3,7 @@
 // It repeats each fault that `--help` lists in a real Deno, Node and Bun process, with and without TLS, and collects
 // garbage after each round. A run passes once a round adds no descriptor, timer or listener, and next to no memory or
 // disk space. `tests/soak/growth.ts` has the limits.
+import { exitWithUsage, readArguments } from "./arguments.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { growing, growthPerRound, RESOURCES, type Usage } from "./growth.ts";
@@ -12,7 +13,6 @@ import { SCENARIOS } from "./scenarios/mod.ts";
 /** How much longer a round of the long form is. */
 const LONG_FACTOR = 20;
 
-const FLAGS = ["--long", "--json"];
 const CHOICES = [Object.keys(SCENARIOS), Object.keys(RUNTIMES), ["plain", "tls"]];
 
 const HELP = `Usage: deno task soak [--long | --scale=N] [--json] [SCENARIO...] [deno|node|bun...] [plain|tls]
@@ -33,29 +33,30 @@ Examples:
   deno task soak
   deno task soak --long refused-dial deno tls`;
 
-const scaleFlag = Deno.args.find((arg) => /^--scale=[1-9]\d{0,3}$/.test(arg));
-const unknown = Deno.args.find((arg) => ![...FLAGS, scaleFlag, ...CHOICES.flat()].includes(arg));
-if (Deno.args.includes("--help")) {
-  console.log(HELP);
-  Deno.exit(0);
-} else if (unknown !== undefined) {
-  console.error(`Unknown argument ${unknown}.\n\n${HELP}`);
-  Deno.exit(2);
+const { positionals, values } = readArguments({
+  long: { type: "boolean" },
+  json: { type: "boolean" },
+  scale: { type: "string" },
+}, HELP);
+const { json: isJson = false, long: isLong = false } = values;
+const unknown = positionals.find((name) => !CHOICES.flat().includes(name));
+if (unknown !== undefined) exitWithUsage(`Unknown argument ${unknown}.`, HELP);
+const scale = Number(values.scale ?? (isLong ? LONG_FACTOR : 1));
+if (!Number.isInteger(scale) || scale < 1) {
+  exitWithUsage(`--scale must be a positive integer, got ${values.scale}.`, HELP);
 }
 
-const [isLong, isJson] = FLAGS.map((flag) => Deno.args.includes(flag));
 const [scenarios, runtimes, transports] = CHOICES.map((all) => {
-  const named = all.filter((name) => Deno.args.includes(name));
+  const named = all.filter((name) => positionals.includes(name));
   return named.length > 0 ? named : all;
 });
-const scale = Number(scaleFlag?.split("=")[1] ?? (isLong ? LONG_FACTOR : 1));
 // This order mixes the runs that mostly wait with those that mostly compute.
 const runs = runtimes.flatMap((runtime) =>
   transports.flatMap((transport) =>
     scenarios.flatMap((scenario): readonly Run[] => {
       const { isAboveTransport, longRepetitions, repetitions } = SCENARIOS[scenario];
       if (isAboveTransport && scale === 1 && transport !== transports.at(-1)) return [];
-      const count = (scaleFlag === undefined && isLong ? longRepetitions : undefined) ?? scale * repetitions;
+      const count = (values.scale === undefined && isLong ? longRepetitions : undefined) ?? scale * repetitions;
       return [{ scenario, runtime, tls: transport === "tls", repetitions: count }];
     })
   )

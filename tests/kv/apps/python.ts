@@ -1,6 +1,6 @@
 // Python's libraries for Redis: `pip install -r tests/kv/apps/requirements.txt`.
 import { fileURLToPath } from "node:url";
-import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { linesOf } from "../../support/lines.ts";
 import { run } from "../redis/real_clients.ts";
 import type { Library, Limiter, Locker, ValueStore } from "./libraries.ts";
 import { spawnProcess } from "../../support/process.ts";
@@ -41,7 +41,7 @@ type Ask = (what: string, ...args: readonly (string | number)[]) => Promise<unkn
 function start(name: string, port: number, scope: AsyncDisposableStack): Ask {
   const program = fileURLToPath(new URL("libraries.py", import.meta.url));
   const child = spawnProcess("python3", [program, name, `${port}`], { stdin: "piped", stdout: "piped" });
-  const answers = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()).getReader();
+  const answers = linesOf(child.stdout).getReader();
   const input = child.stdin.getWriter();
   scope.defer(async () => {
     await input.close();

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { linesOf } from "../../support/lines.ts";
 import { bundleFor } from "../../examples/bundle.ts";
 import { find } from "../../examples/programs.ts";
 import { releaseTest } from "../../support/tiers.ts";
@@ -31,7 +31,7 @@ async function endOf(runtime: "deno" | "node" | "bun", program: string): Promise
     signal: AbortSignal.timeout(120_000),
   });
   const input = child.stdin.getWriter();
-  const lines = child.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()).getReader();
+  const lines = linesOf(child.stdout).getReader();
   using clients = new DisposableStack();
   const stall = async (target: Target, stalls: Readonly<Record<string, Stall>>): Promise<void> => {
     for (const [name, stall] of Object.entries({ ...stalls, ...runtime === "deno" && HTTP2_STALLS })) {

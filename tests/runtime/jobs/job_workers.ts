@@ -1,5 +1,5 @@
 // Starts processes of `job_worker.ts` in one working directory, and collects their events.
-import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { linesOf } from "../../support/lines.ts";
 import { sharedDirectory } from "../../support/directory.ts";
 import { waitFor } from "../../support/wait.ts";
 import type { WorkerEvent } from "./job_worker.ts";
@@ -72,5 +72,5 @@ export class JobWorkers {
 }
 
 async function eachLine(stream: Deno.ChildProcess["stdout"], receive: (line: string) => void): Promise<void> {
-  for await (const line of stream.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) receive(line);
+  for await (const line of linesOf(stream)) receive(line);
 }

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
-import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { linesOf } from "../../support/lines.ts";
 import { ProxiedNetwork } from "../../tools/processes/proxy.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { releaseTest } from "../../support/tiers.ts";
@@ -22,7 +22,7 @@ class FencedResource {
   readonly rejected: FencedWrite[] = [];
 
   async serve({ stdout }: Deno.ChildProcess): Promise<void> {
-    for await (const line of stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
+    for await (const line of linesOf(stdout)) {
       const write: FencedWrite = JSON.parse(line);
       (write.fence >= (this.accepted.at(-1)?.fence ?? 0) ? this.accepted : this.rejected).push(write);
     }

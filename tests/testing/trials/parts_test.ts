@@ -151,7 +151,7 @@ Deno.test("options have defaults, and the repeat command includes the random see
 });
 
 Deno.test("options are passed to the trial and the nodes", () => {
-  const given = { nodes: "5", minutes: "0.5", seed: "9", clients: "2", faults: "kill,slow", electionMs: "300" };
+  const given = { nodes: "5", minutes: "0.5", seed: "9", clients: "2", faults: "crashes,slowLinks", electionMs: "300" };
   const options = optionsFrom({ ...given, store: "memory", recoveryMs: "5000" });
   const { seed, faults, totalMs, recoveryMs } = trialSettings(options, seededRandom(1));
   const { nodes, electionMs, flags } = clusterOptions(options);
@@ -184,7 +184,7 @@ for (
     [{ clients: "" }, "--clients"],
     [{ electionMs: "1" }, "--election-ms"],
     [{ recoveryMs: "1" }, "--recovery-ms"],
-    [{ faults: "kill,rain" }, "--faults: expected one of crashes, blackouts, freezes, partitions"],
+    [{ faults: "crashes,rain" }, "is not one of crashes, blackouts, freezes, partitions"],
   ] as const
 ) {
   Deno.test(`usage error: ${JSON.stringify(flags)}`, async () => {

@@ -77,7 +77,7 @@ for (const faults of ["all", "none"]) {
 
 test("a node that does not start again after it was killed is a failure", () =>
   inFolder(async (data) => {
-    const text = await broken({ data, faults: "kill-all", recoveryMs: "100" }, "nodes do not start again");
+    const text = await broken({ data, faults: "blackouts", recoveryMs: "100" }, "nodes do not start again");
     assertMatch(text, /Node \d did not start again: Cannot start a node: injected failure\./);
     assertStringIncludes(text, "There was no leader 100 ms after the last fault.");
   }));

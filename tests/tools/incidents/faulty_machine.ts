@@ -1,12 +1,15 @@
 // Preloaded into an unmodified node to inject a slow disk, a wrong clock or invalid heartbeats. A file beside the
 // node's data directory controls the faults.
 import fs from "node:fs";
+import { parseArgs } from "node:util";
 import { OpenTcpTransport } from "../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
 
 const POLL_INTERVAL_MS = 20;
 
-const path = faultsFilePath(Deno.args[Deno.args.indexOf("--data") + 1]);
+// The other options belong to `serve`.
+const { values } = parseArgs({ args: Deno.args, options: { data: { type: "string" } }, strict: false });
+const path = faultsFilePath(String(values.data));
 
 function readFaults(): MachineFaults {
   return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, "utf8")) : NO_FAULTS;

@@ -2,7 +2,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { isInstance } from "../../../effects/base/realm.ts";
-import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
+import { linesOf } from "../../support/lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
 export interface ReadyLine {
@@ -144,7 +144,7 @@ async function copyToLog(
   file: Deno.FsFile,
   seen: (line: string) => void,
 ): Promise<void> {
-  const lines = stream.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
+  const lines = linesOf(stream);
   for await (const line of lines) {
     file.writeSync(new TextEncoder().encode(`${line}\n`));
     seen(line);
