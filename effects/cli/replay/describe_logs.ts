@@ -32,7 +32,7 @@ export interface FoldedLog {
   readonly hasLosses: boolean;
 }
 
-/** A recorded run that has not failed lists its notes only up to this number, so that its report fits on a screen. */
+/** A recorded run without a violation or a refused input lists its notes only up to this number, so that its report fits on a screen. */
 const MAX_LISTED_NOTES = 12;
 
 export function formatLog(log: FoldedLog): readonly string[] {
@@ -59,13 +59,17 @@ export function formatLog(log: FoldedLog): readonly string[] {
   return [...warnings, `${name}: ${many(story.summary.steps, "step")} of ${receivers}`, ...body];
 }
 
-/** Whether the log fails, at least with `--strict`. */
-export function hasFindings({ hostHints, report, story }: FoldedLog): boolean {
-  return report.verdict === "failed" || hostHints.length + story.objections.count > 0;
+export function hasFindings({ report, story }: FoldedLog): boolean {
+  return report.verdict === "failed" || story.objections.count > 0;
 }
 
 export function isBrief({ isRecorded, report, story: { events, ignored } }: FoldedLog): boolean {
-  return isRecorded && report.verdict !== "failed" && events.count + ignored.count > MAX_LISTED_NOTES;
+  return isRecorded && !hasProvenHarm(report) && events.count + ignored.count > MAX_LISTED_NOTES;
+}
+
+/** A broken contract needs no more than its hint. */
+function hasProvenHarm({ causes }: LogReport): boolean {
+  return causes.includes("violation") || causes.includes("refused-input");
 }
 
 function countNotes({ counts: { ignored: types, jumps, restarts }, ignored }: LogSummary): string {

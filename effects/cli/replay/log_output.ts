@@ -7,6 +7,7 @@ import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
 import type { NodeRecording } from "../../replay/open/read_recordings.ts";
+import { laterRun } from "../../replay/timeline/index/runs.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 
 /**
@@ -20,10 +21,13 @@ export function logOf(
 ): Iterable<string> {
   const logs = findingsBehind(recordings);
   const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
+  // Lines that a log has lost stay missing in its export.
+  const isPartial = logs.length === 0 ? lacksSteps(timeline) : logs.every(({ log }) => log.native?.isPartial);
+  const traits = isPartial ? { partial: true } as const : {};
   function* linesOf(style: Partial<LogStyle>): Generator<string> {
     const all = withAppliedCommands(withRepeatedStates(events(), timeline, logs), timeline, logs);
     const ordered = style.isByProcess ? asLoggedByProcesses(all, timeline, logs) : all;
-    for (const { text } of writeLog(ordered, { ...style, hasTimes: true, startsLate })) yield text;
+    for (const { text } of writeLog(ordered, { ...style, hasTimes: true, startsLate, traits })) yield text;
   }
   if (!logs.some(({ story }) => story.isJoined)) return linesOf({});
   const tried: { readonly lines: readonly string[]; readonly verdict: string }[] = [];
@@ -39,6 +43,15 @@ export function logOf(
   // A fork may have other findings than its original.
   const [shared, byProcess] = tried;
   return (hasLostSteps || shared.verdict === byProcess.verdict ? shared : byProcess).lines;
+}
+
+/** Whether the recordings may lack a step, as after a crash or a rotation, or while a node is running. */
+function lacksSteps(timeline: Timeline): boolean {
+  const { columns: { cause }, evidence, runs } = timeline;
+  return runs.some(({ before, end, last, node }) =>
+    before > 0 || (end !== "closed" && laterRun(timeline, { last, node }) !== undefined)
+  ) ||
+    (evidence?.from.some((sender, i) => sender !== 0 && cause[i] === 0) ?? false);
 }
 
 function verdictOf(lines: readonly string[]): string {

@@ -37,7 +37,8 @@ export const replayOptions = {
   files: argumentList("[files...]", "message logs of any Raft, or recordings"),
   with: optional("<module>", `replay with ${otherVersionHelp}`, text),
   unfinished: flag("accept runs without an end record (the node crashed or is still running)"),
-  strict: flag("also exit with 1 if the check is incomplete, or if a hint shows that the host broke its contract"),
+  allowMissing: flag("accept lines or files that are lost, unreadable or unchecked, as after a rotation"),
+  strict: flag("also exit with 1 if the format of a log cannot support some rules"),
   json,
 };
 
@@ -175,7 +176,8 @@ export type ViewOptions = ValuesOf<typeof viewOptions>;
 export type DemoOptions = ValuesOf<typeof demoOptions>;
 
 /** The options, with the files that were found and those that are left out. */
-export type FoundInput = Omit<ReplayOptions, "strict"> & {
+export type FoundInput = Omit<ReplayOptions, "allowMissing" | "strict"> & {
+  readonly allowMissing?: boolean;
   readonly strict?: boolean;
   readonly skipped?: readonly SkippedFile[];
 };

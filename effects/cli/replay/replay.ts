@@ -30,8 +30,8 @@ const REPLAY_BY_FORMAT: { readonly [F in FoundRecording["format"]]: ReplayFiles 
 };
 
 /**
- * Runs `replay`, by default on the repository's recordings. Exits with 1 for a divergence, a safety violation or an
- * unfinished run, with `--strict` also for an incomplete check or a host's mistake, and with 2 if the input is unreadable.
+ * Runs `replay`, by default on the repository's recordings. Exits with 1 for a divergence, a safety violation, a broken
+ * contract, an unfinished run or missing lines, and with 2 if the input is unreadable.
  */
 export function replay(options: ReplayOptions, output: Output): TaskEither<Problem, ExitCode> {
   return pipe(

@@ -37,11 +37,11 @@ export const replayCommand = command({
     "of one cluster's nodes, given as files, a pattern or a directory, are checked as one run, also if they were " +
     "rotated or come from Docker, Kubernetes or journald. For recordings (serve --record), compares every step with " +
     "the recorded outcome. Without files, replays a clone's tests/recordings. The last line is the verdict: passed, failed or " +
-    "incomplete. Exits with 1 for a violation or difference.",
+    "incomplete. Exits with 1 for a violation, a difference, a host that breaks its contract, or missing lines.",
   examples: [
     "deno task replay log.jsonl",
     "deno task replay logs",
-    "deno task replay --strict logs",
+    "deno task replay --allow-missing rotated-logs",
     "deno task replay tinykv-test.log",
     "deno task replay node1.log node2.log node3.log",
     "deno task replay data/recording --unfinished",

@@ -10,19 +10,19 @@ import { formatNumber, formatTable, reasonRows } from "./replay_statistics.ts";
 import { conclude, type Conclusion, ONLY_STEPS_COMPARED } from "./verdict.ts";
 
 export function replayEtcd(
-  { files, json, skipped = [], strict = false }: FoundInput,
+  { files, json, skipped = [], ...tolerance }: FoundInput,
   output: Output,
   step?: StepFunction,
 ): TaskEither<Problem, ExitCode> {
   const concludeWith = (result: ConformanceResult, hasPassed: boolean): Conclusion => {
     const end = conclude({
-      failures: hasPassed ? [] : ["the reducer does not conform"],
+      failures: hasPassed ? [] : [["reducer-differs", "the reducer does not conform"]],
       omissions: [],
-      hostHints: [],
+      omissionKinds: [],
       skipped,
       success: "The reducer conforms.",
       scope: ONLY_STEPS_COMPARED,
-    }, strict);
+    }, tolerance);
     return { ...end, lines: [...summary(result), ...end.lines] };
   };
   return checkConformance(files, { json, step, conclude: concludeWith }, output);

@@ -4,6 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { many } from "../../replay/common/describe.ts";
+import { isOmission } from "../../replay/message_log/events/notes.ts";
 import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
 import type { HooksFor } from "../../replay/message_log/replay_files.ts";
 import { LogSummary } from "../../replay/message_log/report/log_summary.ts";
@@ -24,9 +25,9 @@ import { conclude, type Outcome } from "./verdict.ts";
 
 const MAX_LISTED_NODES = 12;
 
-/** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
+/** Exits with 1 for a violation, a refused message, a broken contract or missing lines, and with 2 if a log is unreadable. */
 export function replayLogs(
-  { files, json, skipped = [], strict = false }: FoundInput,
+  { files, json, skipped = [], ...tolerance }: FoundInput,
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
@@ -39,7 +40,7 @@ export function replayLogs(
       for (const { story } of logs) addSummary(total, story.summary);
       const violations = logs.flatMap(({ report }) => report.violations);
       const hints = logs.flatMap(({ report }) => report.hints);
-      const end = conclude({ ...outcomeOfLogs(logs), skipped }, strict);
+      const end = conclude({ ...outcomeOfLogs(logs), skipped }, tolerance);
       if (json) {
         output.out(
           JSON.stringify({
@@ -68,16 +69,18 @@ function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
   const rules = new Set(logs.flatMap(({ report }) => report.violations.map(({ rule }) => rule)));
   const objections = logs.reduce((sum, { story }) => sum + story.objections.count, 0);
   const messages = logs.reduce((sum, { report }) => sum + report.messages, 0);
+  const broken = new Set(logs.flatMap(({ hostHints }) => hostHints));
+  const failures: Outcome["failures"][number][] = [];
+  if (rules.size > 0) failures.push(["violation", `the run breaks ${listInWords([...rules])}`]);
+  if (objections > 0) failures.push(["refused-input", `the reducer objects to ${many(objections, "input")}`]);
+  if (broken.size > 0) failures.push(["broken-contract", `the host breaks its contract (${[...broken].join(", ")})`]);
   return {
-    failures: [
-      ...rules.size > 0 ? [`the run breaks ${listInWords([...rules])}`] : [],
-      ...objections > 0 ? [`the reducer objects to ${many(objections, "input")}`] : [],
-    ],
+    failures,
     // Lost lines are the usual reason why other files are checked apart.
     omissions: logs.toSorted((a, b) => Number(b.hasLosses) - Number(a.hasLosses)).flatMap(({ report }) =>
       report.incompleteBecause ?? []
     ),
-    hostHints: logs.flatMap(({ hostHints }) => hostHints),
+    omissionKinds: logs.flatMap(({ report }) => report.causes.filter(isOmission)),
     success: `No safety rule is broken in ${many(messages, "message")}.`,
   };
 }

@@ -27,7 +27,7 @@ import { conclude, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";
 
 /** Replays node recordings. `step` defaults to the core's reducer. */
 export function replayNodes(
-  { files, json, skipped = [], strict = false, unfinished }: FoundInput,
+  { files, json, skipped = [], unfinished, ...tolerance }: FoundInput,
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
@@ -41,7 +41,7 @@ export function replayNodes(
     TE.map(({ replayed, total }): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const open = unfinished ? [] : unfinishedRuns(replayed);
-      const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, strict);
+      const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, tolerance);
       if (json) {
         const result = replayResultToJson(replayed.map(withDetails), total, seconds);
         output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
@@ -60,16 +60,19 @@ function outcomeOfRecordings(
   total: RunSummary,
 ): Omit<Outcome, "skipped"> {
   const differences = replayed.reduce((sum, { differences }) => sum + differences.length, 0);
+  const failures: Outcome["failures"][number][] = [];
+  if (differences > 0) failures.push(["reducer-differs", `the reducer differs in ${many(differences, "run")}`]);
+  if (unfinished.length > 0) {
+    failures.push(["unfinished-run", `the end record is missing in ${many(unfinished.length, "run")}`]);
+  }
+  const omissions = replayed.flatMap(({ name, summary: { leftOut, unreachable } }) => [
+    ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
+    ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
+  ]);
   return {
-    failures: [
-      ...differences > 0 ? [`the reducer differs in ${many(differences, "run")}`] : [],
-      ...unfinished.length > 0 ? [`the end record is missing in ${many(unfinished.length, "run")}`] : [],
-    ],
-    omissions: replayed.flatMap(({ name, summary: { leftOut, unreachable } }) => [
-      ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
-      ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
-    ]),
-    hostHints: [],
+    failures,
+    omissions,
+    omissionKinds: omissions.length > 0 ? ["missing-lines"] : [],
     success: `Replayed ${many(total.steps, "step")} without a difference.`,
     scope: ONLY_STEPS_COMPARED,
   };

@@ -1,20 +1,23 @@
 // The last line of `replay`, and the exit code that goes with it.
 import { many } from "../../replay/common/describe.ts";
-import type { LogReport } from "../../replay/message_log/report/report.ts";
+import type { Omission } from "../../replay/message_log/events/notes.ts";
+import type { LogReport, VerdictCause } from "../../replay/message_log/report/report.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import { listInWords } from "../../base/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 
+/** Why a run of `replay` has not passed. Only recordings have the last two. */
+export type Cause = VerdictCause | "reducer-differs" | "unfinished-run";
+
 /** What a run of `replay` has found in all its files. */
 export interface Outcome {
-  /** Why it has failed, as clauses. */
-  readonly failures: readonly string[];
-  /** What it has not checked, as sentences. */
+  /** Why it has failed, each with a clause. */
+  readonly failures: readonly (readonly [cause: Cause, text: string])[];
+  /** What it has not checked, as sentences, and the kinds of those omissions. */
   readonly omissions: readonly string[];
-  /** The kinds of the hints that name a broken rule of the contract for hosts. */
-  readonly hostHints: readonly string[];
+  readonly omissionKinds: readonly Omission[];
   readonly skipped: readonly SkippedFile[];
   /** What holds if it has passed, as a sentence. */
   readonly success: string;
@@ -32,44 +35,52 @@ export interface Conclusion {
   /** The last of them is the verdict. */
   readonly lines: readonly string[];
   readonly json: Pick<LogReport, "incompleteBecause" | "verdict"> & {
+    readonly causes: readonly Cause[];
     readonly skippedFiles?: readonly Pick<SkippedFile, "file" | "reason">[];
   };
 }
 
 const MAX_LISTED = 5;
 
-export function conclude(
-  { failures, hostHints, omissions, scope, skipped, success }: Outcome,
-  isStrict: boolean,
-): Conclusion {
-  const reasons = [
-    ...skipped.filter(({ mayHoldMessages }) => mayHoldMessages).map(({ file, reason }) =>
-      `${file} was not checked: ${reason}.`
-    ),
-    ...omissions,
-  ];
-  const breach = hostHints.length === 0 ? [] : [`the host breaks its contract (${[...new Set(hostHints)].join(", ")})`];
-  const problems = [...failures, ...isStrict ? breach : []];
-  const verdict = problems.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed";
+/** Which incomplete checks exit with 0. By default, only those of a limited format do. */
+export interface Tolerance {
+  readonly strict?: boolean;
+  readonly allowMissing?: boolean;
+}
+
+const ALLOW_MISSING = "To accept lines that are missing or unchecked, pass --allow-missing.";
+
+export function conclude(outcome: Outcome, { allowMissing = false, strict = false }: Tolerance): Conclusion {
+  const { failures, omissionKinds, omissions, scope, skipped, success } = outcome;
+  const unread = skipped.filter(({ mayHoldMessages }) => mayHoldMessages);
+  const reasons = [...unread.map(({ file, reason }) => `${file} was not checked: ${reason}.`), ...omissions];
+  const kinds = new Set<Omission>([...omissionKinds, ...unread.map(omissionOfFile)]);
+  const lacksLines = !allowMissing && [...kinds].some((kind) => kind !== "limited-format");
+  const verdict = failures.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed";
   const others = reasons.length > 1 ? ` replay --json lists ${many(reasons.length - 1, "more reason")}.` : "";
   const sentences = [
     verdict === "failed"
-      ? `failed: ${listInWords(problems)}.`
+      ? `failed: ${listInWords(failures.map(([, text]) => text))}.`
       : verdict === "passed"
       ? `passed. ${success}`
       : `incomplete. ${reasons[0]}${others}`,
-    ...verdict === "failed" ? [] : breach.map((text) => `With --strict it would fail, because ${text}.`),
+    ...verdict === "incomplete" && lacksLines ? [ALLOW_MISSING] : [],
     ...scope === undefined ? [] : [scope],
   ];
   return {
-    code: verdict === "failed" || (isStrict && verdict === "incomplete") ? 1 : 0,
+    code: verdict === "failed" || lacksLines || (strict && kinds.has("limited-format")) ? 1 : 0,
     lines: ["", ...describeSkipped(skipped), `Verdict: ${escapeControls(sentences.join(" "))}`],
     json: {
       verdict,
+      causes: [...failures.map(([cause]) => cause), ...kinds],
       ...reasons.length > 0 && { incompleteBecause: reasons },
       ...skipped.length > 0 && { skippedFiles: skipped.map(({ file, reason }) => ({ file, reason })) },
     },
   };
+}
+
+function omissionOfFile({ isEmpty }: SkippedFile): Omission {
+  return isEmpty ? "missing-lines" : "unchecked-lines";
 }
 
 /** One line for each reason. */

@@ -7,13 +7,14 @@ import { isFromPeer } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
 import { isEmpty } from "../message_log/parse/process_log.ts";
 import { MAX_TICKS } from "../message_log/formats/native/log_reader.ts";
-import { LogWriter } from "../message_log/formats/native/log_writer.ts";
+import { type LogTraits, LogWriter } from "../message_log/formats/native/log_writer.ts";
 import { Message } from "../message_log/formats/native/message.ts";
 import { nodeOf, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
 
 export interface LogStyle {
   /** Whether to keep the times of the events. */
   readonly hasTimes: boolean;
+  readonly traits?: LogTraits;
   /** Whether each node starts just before its first step, instead of at the header. */
   readonly startsLate?: boolean;
   /** Whether consecutive ticks of a node share a line. */
@@ -52,7 +53,7 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
   const states = new Map<NodeId, StateEvent>();
   const ticks = new Map<NodeId, StepEvent[]>();
   const latest = new Map<NodeId, Node>();
-  let writer = new LogWriter();
+  let writer = new LogWriter(style.traits);
 
   function* flushTicks(node: NodeId): Generator<WrittenLine> {
     const own = ticks.get(node);
@@ -76,7 +77,7 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
       const state = states.get(node);
       states.delete(node);
       if (isByProcess && state?.type === "restart" && !(attachesEmptyRestarts && isEmpty(state.state))) {
-        writer = new LogWriter();
+        writer = new LogWriter(style.traits);
       }
       if (state?.isRepeated) {
         for (const other of [...ticks.keys()]) yield* flushTicks(other);

@@ -76,9 +76,9 @@ export function describeUnchecked(
   const checked = new Set(sets.flatMap(({ files }) => files.map(({ log }) => log)));
   const emptyLogs = new Set(empty.map(({ log }) => log));
   const patterns = new Set(logs.filter((log) => checked.has(log)).map(({ parts }) => patternOf(parts[0].name)));
-  const ofLogs = logs.filter((log) => !checked.has(log)).map((log) => ({
+  const ofLogs = logs.filter((log) => !checked.has(log)).map((log): Note => ({
     ...noMessagesNote(log.name),
-    isOmission: emptyLogs.has(log) && patterns.has(patternOf(log.parts[0].name)),
+    omission: emptyLogs.has(log) && patterns.has(patternOf(log.parts[0].name)) ? "missing-lines" : undefined,
   }));
   return [...ofLogs, ...unrelated.map(noMessagesNote)];
 }
@@ -96,6 +96,6 @@ export function describeMissingFiles(
   const separated = files.flatMap(({ log }) => doubts.get(log.index) ?? []);
   return [
     ...describeMissingVoters(files, [...emptyFiles, ...unrelated, ...empty.map(({ log }) => log.name)]),
-    ...separated.map((text) => ({ text, isOmission: true, namesFile: true })),
+    ...separated.map((text): Note => ({ text, omission: "unchecked-lines", namesFile: true })),
   ];
 }

@@ -7,8 +7,10 @@ import { ROOT } from "./command_line.ts";
 
 releaseTest("in a small heap, replay checks a long log, and explain says what to do", async () => {
   const file = `${tempDirectory()}/long.jsonl`;
+  // A node outside the configuration never campaigns, so its host has nothing to write or send.
+  const header = '{"nodes":[2,3],"disk":"logged"}\n{"node":1,"state":{}}\n';
   const tick = '{"node":1,"message":{"type":"Tick","random":0.5}}\n';
-  await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(250_000)}`);
+  await Deno.writeTextFile(file, header + tick.repeat(250_000));
   const run = (command: string, flag = "--max-old-space-size=48"): ReturnType<typeof runProcess> =>
     runProcess(Deno.execPath(), [
       "run",
@@ -26,7 +28,7 @@ releaseTest("in a small heap, replay checks a long log, and explain says what to
   const replayed = await run("replay");
   assertEquals(replayed.code, 0, replayed.stderr);
   // This is how a small container limits the heap. Little of it is then reserved for new objects.
-  await Deno.writeTextFile(file, `{"nodes":[1,2,3],"disk":"logged"}\n${tick.repeat(50_000)}`);
+  await Deno.writeTextFile(file, header + tick.repeat(50_000));
   const inContainer = await run("explain", "--max-heap-size=128");
   assertEquals(inContainer.code, 0, inContainer.stderr);
 });

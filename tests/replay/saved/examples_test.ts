@@ -266,10 +266,10 @@ landingTest("each file of a directory is checked, or named with the reason", asy
   ];
   for (const [name, content, reason] of doubtful) {
     const folder = folderWith({ ...NAMED, [name]: content });
-    const [code, last] = await replay("--strict", folder);
+    const [code, last] = await replay(folder);
     assertEquals(code, 1, name);
     assertMatch(last, new RegExp(`^Verdict: incomplete\\. \\S+/${name} was not checked: .*${reason}`));
-    const json = await run("replay", "--json", folder);
+    const json = await run("replay", "--json", "--allow-missing", folder);
     const { skippedFiles, verdict } = JSON.parse(json.out);
     assertEquals([json.code, verdict, skippedFiles[0].file], [0, "incomplete", `${folder}/${name}`]);
   }
@@ -290,15 +290,39 @@ landingTest("a node that never joins its cluster leaves nothing unchecked", asyn
   }
 });
 
-landingTest("only --strict fails a host's mistake that breaks no safety rule", async () => {
+landingTest("a host's mistake fails the check, even if it breaks no safety rule", async () => {
   const cluster = new Processes().lead(1, "a");
   cluster.start(2, "n2", emptyNode(2));
   const { n1, n2, n3 } = linesOf(cluster.give(2, { type: "Tick", random: 0.5 }).files);
   const folder = folderWith({ "n1.jsonl": n1, "n2.jsonl": n2, "n3.jsonl": n3 });
-  assertMatch((await replay(folder)).join(" "), /^0 Verdict: passed\. .* With --strict it would fail, .*host-rule-10/);
-  assertMatch((await replay("--strict", folder)).join(" "), /^1 Verdict: failed: the host breaks its contract/);
+  const { causes, recordings: [log] } = JSON.parse((await run("replay", "--json", folder)).out);
+  assertEquals([causes, log.verdict, log.causes], [["broken-contract"], "failed", ["broken-contract"]]);
+  assertMatch((await replay("--allow-missing", folder)).join(" "), /^1 Verdict: failed: the host breaks its contract/);
   const faulty = folderWith({ "all.jsonl": Object.values(FAULTY).flat() });
   assertMatch((await replay(faulty)).join(" "), /^1 Verdict: failed: the run breaks two-votes/);
+});
+
+landingTest("missing lines fail unless they are allowed, and a limited format only with --strict", async () => {
+  const votes = elect(1, 1, [0, 0], [2, 3]);
+  const etcd = ["1 became candidate at term 2", "1 became leader at term 2"].map((line) => `raft INFO: ${line}`);
+  const rows: readonly (readonly [files: Record<string, Lines>, cause: string, codes: readonly number[]])[] = [
+    [{ "n1.jsonl": CORRECT.n1, "n2.jsonl": CORRECT.n2 }, "missing-lines", [1, 0, 1, 0]],
+    [{ ...NAMED, "n2.jsonl": CORRECT.n2.slice(0, 4) }, "missing-lines", [1, 0, 1, 0]],
+    [{ "raft.log": [...votes, votes[0].slice(0, -30)] }, "unreadable-lines", [1, 0, 1, 0]],
+    [{ ...NAMED, "other.log": votes }, "unchecked-lines", [1, 0, 1, 0]],
+    [{ "etcd.log": etcd }, "limited-format", [0, 0, 1, 1]],
+  ];
+  for (const [files, cause, expected] of rows) {
+    const folder = folderWith(files);
+    const { causes, verdict } = JSON.parse((await run("replay", "--json", folder)).out);
+    assertEquals([verdict, causes], ["incomplete", [cause]]);
+    const results = [];
+    for (const flags of [[], ["--allow-missing"], ["--strict"], ["--strict", "--allow-missing"]]) {
+      results.push(await replay(...flags, folder));
+    }
+    assertEquals(results.map(([code]) => code), expected, cause);
+    assertEquals(results[0][1].includes("--allow-missing"), cause !== "limited-format", results[0][1]);
+  }
 });
 
 landingTest("the verdict on recordings says that no safety rule was checked, and its advice works", async () => {

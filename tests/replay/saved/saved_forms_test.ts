@@ -175,9 +175,9 @@ interface Result {
 async function replay(files: Iterable<readonly [string, Uint8Array | Lines]>): Promise<Result & { folder: string }> {
   const folder = writeFiles(tempDirectory(), files);
   const { code, out } = await run("replay", "--json", folder);
-  const { error, hints = [], incompleteBecause = [], verdict, violations = [] } = JSON.parse(out);
+  const { causes = [], error, hints = [], incompleteBecause = [], verdict, violations = [] } = JSON.parse(out);
   if (error !== undefined) return { folder, verdict: "refused", findings: [], reasons: [error.message] };
-  assertEquals(code, verdict === "failed" ? 1 : 0);
+  assertEquals(code, causes.some((cause: string) => cause !== "limited-format") ? 1 : 0);
   const names = [...violations, ...hints].map(({ kind, rule }) => rule ?? kind);
   const findings = [...new Set(names.filter((name, i) => i < violations.length || name.startsWith("host-rule")))];
   return { folder, verdict, findings: findings.sort(), reasons: incompleteBecause };
@@ -189,7 +189,10 @@ async function compare(saved: Saved, isCorrect: boolean, label: string, isForeig
   const context = `${label}: ${[...saved.forms, saved.loss ?? "no loss"].join(", ")}: ${JSON.stringify(result)}`;
   // The simulated hosts skip ticks, for which even the clean log of a correct run may get a hint.
   const added = result.findings.filter((one) => !clean.findings.includes(one));
-  assert(!isCorrect || (result.verdict !== "failed" && added.length === 0), context);
+  assert(
+    !isCorrect || ((result.verdict !== "failed" || result.findings.join() === "host-rule-6") && added.length === 0),
+    context,
+  );
   if (result.verdict === clean.verdict && result.findings.join() === clean.findings.join()) return null;
   if (result.verdict === "passed" && saved.lostLines.size > 0 && isForeign) {
     // Nothing shows that a message is missing whose answer is missing too.

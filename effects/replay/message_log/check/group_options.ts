@@ -63,6 +63,8 @@ export interface GroupOptions extends ReplayHooks {
   readonly native: {
     /** Whether a program wrote the log. */
     readonly isRecorded: boolean;
+    /** Whether its header says that the source of the log lacks steps. */
+    readonly isPartial: boolean;
     readonly isStartAssumed: boolean;
     /** Whether `join/` has ordered the steps of several processes. It also marks the messages from lost endings. */
     readonly isJoined: boolean;

@@ -2,6 +2,22 @@
 import type { ProofLine } from "../../checks/safety/rules.ts";
 
 /**
+ * Why a part of a log was not checked:
+ *
+ * - `missing-lines`: lines or files are lost, as after a rotation or a crash.
+ * - `unreadable-lines`: a message or a statement cannot be read.
+ * - `unchecked-lines`: lines or files are there, but were left out or checked separately.
+ * - `limited-format`: nothing is lost, but this way of logging cannot support some rules.
+ */
+export type Omission = "missing-lines" | "unreadable-lines" | "unchecked-lines" | "limited-format";
+
+const OMISSIONS: readonly Omission[] = ["missing-lines", "unreadable-lines", "unchecked-lines", "limited-format"];
+
+export function isOmission(cause: string): cause is Omission {
+  return OMISSIONS.some((one) => one === cause);
+}
+
+/**
  * A remark on how a log was read.
  *
  * @ignore
@@ -9,8 +25,8 @@ import type { ProofLine } from "../../checks/safety/rules.ts";
 export interface Note {
   /** One or more sentences. */
   readonly text: string;
-  /** Whether it says that a part of the log was not checked. */
-  readonly isOmission?: boolean;
+  /** Set if it says that a part of the log was not checked. */
+  readonly omission?: Omission | undefined;
   /** Whether it names its file even if the report has only one. */
   readonly namesFile?: boolean;
 }

@@ -116,6 +116,7 @@ function describeNative(
   }
   const { isRecorded, isStartAssumed } = reader;
   const hasStatements = readers.some(({ hasStatements }) => hasStatements);
+  const isPartial = readers.every(({ isPartial }) => isPartial);
   const nodes = readers.flatMap(({ nodes }) => [...nodes]);
-  return { native: { disk, isRecorded, isStartAssumed, isJoined, hasStatements, nodes }, notes };
+  return { native: { disk, isRecorded, isPartial, isStartAssumed, isJoined, hasStatements, nodes }, notes };
 }

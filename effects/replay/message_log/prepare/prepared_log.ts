@@ -63,5 +63,5 @@ export function asNote(text: string): Note {
 }
 
 export function asLossNote(text: string): Note {
-  return { text, isOmission: true, namesFile: true };
+  return { text, omission: "missing-lines", namesFile: true };
 }

@@ -7,7 +7,8 @@ import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements }
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/checked_log.ts";
 import type { Hint } from "../events/log_event.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
-import type { Note } from "../events/notes.ts";
+import type { Note, Omission } from "../events/notes.ts";
+import { omissionOf, omissionOfMissingSteps } from "./omissions.ts";
 
 /** @ignore */
 export type InTest<Finding> = Finding & { readonly test: LoggedTest | null };
@@ -17,6 +18,11 @@ export interface ReportedViolation extends InTest<GroupViolation> {
   readonly group: CheckedGroup;
   /** Empty until `withCauses` has run. */
   readonly diagnosis: Diagnosis;
+}
+
+/** @ignore */
+export interface ReportedSkip extends InTest<SkippedRules> {
+  readonly omission: Omission;
 }
 
 /**
@@ -33,7 +39,7 @@ export interface Findings {
   readonly leaders: GroupResult["leaders"];
   readonly violations: readonly ReportedViolation[];
   readonly hints: readonly InTest<Hint>[];
-  readonly skippedRules: readonly InTest<SkippedRules>[];
+  readonly skippedRules: readonly ReportedSkip[];
   /** Remarks on how the log was interpreted. They are only printed. */
   readonly notes: readonly string[];
   /** Those of them that say what was not checked. */
@@ -46,6 +52,14 @@ export interface Findings {
 
 const MESSAGE_RULES: readonly SafetyRule[] = ["two-leaders", "two-votes", "log-matching", ...COMPLETE_LOG_RULES];
 
+const MIXED_TESTS: ReportedSkip = {
+  rules: MESSAGE_RULES,
+  gap: { kind: "mixed" },
+  isPartial: false,
+  test: null,
+  omission: "unchecked-lines",
+};
+
 export function collectFindings(
   log: ParsedLog,
   checked: CheckedLog,
@@ -56,9 +70,15 @@ export function collectFindings(
 ): Findings {
   const { groups, hasMixedTests, hints } = checked;
   const violations = keptViolations(checked);
-  const skipped: readonly InTest<SkippedRules>[] = [
-    ...hasMixedTests ? [{ rules: MESSAGE_RULES, gap: { kind: "mixed" }, isPartial: false, test: null } as const] : [],
-    ...groups.flatMap(({ result, test }) => result.skippedRules.map((one) => ({ ...one, test }))),
+  const skipped: readonly ReportedSkip[] = [
+    ...hasMixedTests ? [MIXED_TESTS] : [],
+    ...groups.flatMap((group) =>
+      group.result.skippedRules.map((one) => ({
+        ...one,
+        test: group.test,
+        omission: omissionOf(one.gap.kind, group, log),
+      }))
+    ),
   ];
   // A single line, such as a panic, can prove a violation of a rule that is otherwise off.
   const violated = groupBy(violations, ({ test }) => test);
@@ -78,8 +98,10 @@ export function collectFindings(
     skippedRules: skippedRules.filter(({ rules }) => rules.length > 0),
     notes: [...remarks.map(({ text }) => text), ...checked.notes, ...limit],
     omissions: [
-      ...remarks.filter(({ isOmission }) => isOmission),
-      ...groups.flatMap(({ result }) => result.omissions.map((text) => ({ text }))),
+      ...remarks.filter(({ omission }) => omission !== undefined),
+      ...groups.flatMap((group) =>
+        group.result.omissions.map((text) => ({ text, omission: omissionOfMissingSteps(group, log) }))
+      ),
     ],
   };
 }

@@ -35,11 +35,12 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   if (missing.size <= unattributed) return [];
   senders.delete(undefined);
   const hasSoleCaller = hasOnlyCalls && senders.size === 1;
+  // A voter that has sent nothing may never have run.
+  const hasRun = !hasSoleCaller && [...missing].filter((id) => senders.has(id)).length > unattributed;
   return [{
     text: `No file beside ${files[0].log.name} has the lines of ${nodesInWords([...missing])}. ` +
       "Pass the logs of all stated voters together.",
-    // A voter that has sent nothing may never have run.
-    isOmission: !hasSoleCaller && [...missing].filter((id) => senders.has(id)).length > unattributed,
+    omission: hasRun ? "missing-lines" : undefined,
     namesFile: true,
   }];
 }

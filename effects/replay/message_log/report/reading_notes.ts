@@ -12,6 +12,7 @@ import { isUnreadable } from "../events/log_event.ts";
 import { LogReader } from "../formats/native/log_reader.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
 import type { Note } from "../events/notes.ts";
+import { omissionOfUnreadable } from "./omissions.ts";
 
 const MAX_LINES_LISTED = 5;
 
@@ -89,14 +90,21 @@ export function describeReading(
   checked: ParsedLog,
   describePlace: DescribePlace,
 ): readonly Note[] {
-  const remarks = files.flatMap(({ choice, log, output: { statements }, reader }) => {
+  const remarks = files.flatMap(({ choice, log, output: { statements }, reader }): readonly Note[] => {
     const describeLine = (line: number): string => describePlace(log.locate(line));
     return [
       ...choice.kind === "foreign" && choice.note !== null
-        ? [{ text: choice.note, isOmission: choice.hasRecordedLines, namesFile: true }]
+        ? [{
+          text: choice.note,
+          namesFile: true,
+          ...choice.hasRecordedLines && { omission: "unchecked-lines" as const },
+        }]
         : [],
       ...reader instanceof LogReader ? describeIgnored(reader, describeLine) : [],
-      ...statements.notes(describeLine).map((text, i) => ({ text, isOmission: i === 0 && statements.hasIgnored })),
+      ...statements.notes(describeLine).map((text, i): Note => ({
+        text,
+        omission: i === 0 && statements.hasIgnored ? "unreadable-lines" : undefined,
+      })),
     ];
   });
   return [...remarks, ...checked.native === null ? describeUnreadable(files, checked) : []];
@@ -136,5 +144,5 @@ function describeUnreadable(
   const text = `${
     many(lines.length, "message")
   } could be read only in part (${where}), so no hint argues from a missing one.`;
-  return [{ text: text + advice, isOmission: true }];
+  return [{ text: text + advice, omission: omissionOfUnreadable(events) }];
 }

@@ -18,6 +18,7 @@ import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings } from "./findings.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
 import { FORMATS, type LogFormat } from "../events/format_traits.ts";
+import type { Omission } from "../events/notes.ts";
 import { isHandlerHint } from "../check/hints/kinds.ts";
 
 /** A safety violation with excerpts from the log. Excerpts are truncated and contain no control characters. */
@@ -33,6 +34,9 @@ export interface LogViolation extends SafetyViolation {
   /** The test, if the log has tests. */
   readonly test?: string;
 }
+
+/** Why a check has not passed. The first three make it fail, and an {@linkcode Omission} makes it incomplete. */
+export type VerdictCause = "violation" | "refused-input" | "broken-contract" | Omission;
 
 /** The result of checking a message log. */
 export interface LogReport {
@@ -83,10 +87,12 @@ export interface LogReport {
   /** Remarks on how the log was interpreted. */
   readonly notes: readonly string[];
   /**
-   * `failed` if there is a violation, or if a node refuses an input. Otherwise `incomplete` if a rule was skipped or a
-   * part of the log was not checked, and `passed` if not. `checkLog` always sets it.
+   * `failed` if there is a violation, if a node refuses an input, or if a host breaks its contract. Otherwise
+   * `incomplete` if a rule was skipped or a part of the log was not checked, and `passed` if not.
    */
-  readonly verdict?: "passed" | "failed" | "incomplete";
+  readonly verdict: "passed" | "failed" | "incomplete";
+  /** Every cause of that verdict. Empty if the check has passed. */
+  readonly causes: readonly VerdictCause[];
   /** What was not checked, and why. Absent if everything was. A check that has failed may be incomplete too. */
   readonly incompleteBecause?: readonly string[];
 }
@@ -103,7 +109,7 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
   const nameOf = (test: LoggedTest | null) => test === null ? {} : { test: printable(test.name) };
   // In merged files, each test already has the lines of its own file.
   const lineOfTest = (line: number): number => log.isReordered ? line : locate(line).line;
-  const report: LogReport = {
+  const report: Omit<LogReport, "causes" | "verdict"> = {
     file: log.name,
     format: log.format,
     isIllustration: log.native === null,
@@ -380,10 +386,10 @@ const APART = "It is checked apart from the other files, which may belong to the
 
 /** A log passes only if all of it was checked. `say` makes a text fit for printing. */
 function verdictOf(
-  { isApart, omissions, story: { groups, joining: { files } }, violations }: Findings,
+  { isApart, omissions, skippedRules: skips, story: { groups, joining: { files } }, violations }: Findings,
   skippedRules: LogReport["skippedRules"],
   say: (text: string) => string,
-): Pick<LogReport, "incompleteBecause" | "verdict"> {
+): Pick<LogReport, "causes" | "incompleteBecause" | "verdict"> {
   const name = files.length === 1 ? files[0] : `The run of ${files[0]}`;
   const skipped = skippedRules.map(({ reason, rules, test }) =>
     `Skipped ${many(rules.length, "rule")}${test === undefined ? "" : ` in ${test}`}, because ${reason}.`
@@ -392,9 +398,14 @@ function verdictOf(
   const omitted = omissions.map(({ namesFile, text }) => namesFile || files.length > 1 ? text : `${name}: ${text}`);
   const ofRun = [...isApart ? [APART] : [], ...skipped].map((text) => `${name}: ${text}`);
   const reasons = [...new Set([...omitted, ...ofRun])].map(say);
-  const hasFailed = violations.length > 0 || groups.some(({ result }) => result.hasObjection);
+  const failures: VerdictCause[] = [];
+  if (violations.length > 0) failures.push("violation");
+  if (groups.some(({ result }) => result.hasObjection)) failures.push("refused-input");
+  if (groups.some(({ result }) => result.hostHints.length > 0)) failures.push("broken-contract");
+  const gaps = [...omissions, ...skips].flatMap(({ omission }) => omission ?? []);
   return {
-    verdict: hasFailed ? "failed" : reasons.length > 0 ? "incomplete" : "passed",
+    verdict: failures.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed",
+    causes: [...new Set([...failures, ...gaps, ...isApart ? ["unchecked-lines" as const] : []])],
     ...reasons.length > 0 && { incompleteBecause: reasons },
   };
 }

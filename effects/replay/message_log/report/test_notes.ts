@@ -80,7 +80,7 @@ export function describeInseparableTests(
     : "Their lines conflict if taken for one run, so only what a single recorder shows of a single test is checked. " +
       `Give each test its own line ${TEST_LINE} and one recordLog for all its nodes, or run the tests one at a time`;
   const text = `Tests seem to run in parallel (${describeLine(line)}). ${consequence}, or write a file for each test.`;
-  return { text, isOmission: true, namesFile: true };
+  return { text, omission: "unchecked-lines", namesFile: true };
 }
 
 export function hasFinding({ hasObjection, hostHints, violations }: CheckedGroup["result"]): boolean {

@@ -16,6 +16,6 @@ export function describeWrittenOrder(log: ParsedLog, merged: CheckedLog, { step,
     text: `In the written order, ${log.describeLine(line)} would break the rule ${rule}. ` +
       "The prefixes may name separate processes, so the lines were reordered. " +
       "If one process has printed them, remove the prefixes. Otherwise save a file for each node.",
-    isOmission: true,
+    omission: "unchecked-lines",
   }));
 }

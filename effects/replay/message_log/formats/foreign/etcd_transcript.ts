@@ -13,6 +13,8 @@ const MESSAGE = /\b(\w{1,16})->(\w{1,16}) (Msg\w{1,40}) Term:(\d+) Log:(\d+)\/(\
 const DETAILS = /^(?: Rejected(?: \(Hint: (\d+)\))?)?(?: Commit:(\d+))?(?: Vote:\d+)?/;
 const ENTRY = /\b(\d{1,15})\/(\d{1,15}) (Entry\w{1,20})(?: "([^"\\]*(?:\\.[^"\\]*){0,100000})")?/g;
 const SNAPSHOT = /^\s*Snapshot: Index:(\d+) Term:(\d+)/;
+/** A Ready lists the snapshot that its node must store. That line is no message. */
+const STORED_SNAPSHOT = /^\s*Snapshot Index:\d+ Term:\d+ ConfState:/;
 
 /** A message whose entries or snapshot continue on the next lines. */
 interface OpenMessage {
@@ -47,7 +49,7 @@ export class TranscriptReader {
     if (text.trimEnd().endsWith("Responses:[")) this.#isInResponses = true;
     else if (match === null) this.#followScript(text, line);
     if (match === null && /\w->\w+ Msg[A-Z].{0,60}\b(?:Term|Log):\d/.test(text)) throw MALFORMED;
-    if (match === null) return null;
+    if (match === null) return STORED_SNAPSHOT.test(text) ? [] : null;
     const [whole, from, to, type, term, logterm, index] = match;
     if (isNested || type.startsWith("MsgStorage")) return [];
     const [prefix, suffix] = [text.slice(0, match.index), text.slice(match.index + whole.length)];

@@ -86,6 +86,8 @@ export class LogReader implements EventReader {
   firstMessageLine = 0;
   /** The header's `disk` field, if present. */
   disk: DiskMode | null = null;
+  /** Whether a header says that the source of the log lacks steps. */
+  isPartial = false;
   /** The unknown fields that were ignored, each with its first line. */
   readonly ignoredFields = new Map<string, number>();
   /** Whether some line states the voters or an applied command. */
@@ -270,7 +272,8 @@ export class LogReader implements EventReader {
     // Any other `host` is a remark too.
     const { host, ...withoutHost } = fields;
     this.#shell = "version" in fields && isShell(host) ? host : undefined;
-    const value = this.#shell === undefined ? fields : withoutHost;
+    const marked = this.#shell === undefined ? fields : withoutHost;
+    const value = "version" in marked ? this.#takeTraits(marked) : marked;
     const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
@@ -292,6 +295,16 @@ export class LogReader implements EventReader {
       ...this.#stateEvent(state, null),
       ...isRepeated && { happened: { kind: "state", state, isRepeated } },
     }));
+  }
+
+  /** Returns the header without the fields that say how the log was written. With any other value, they are remarks. */
+  #takeTraits(header: JsonObject["value"]): JsonObject["value"] {
+    const fields = { ...header };
+    if (fields.partial === true) {
+      this.isPartial = true;
+      delete fields.partial;
+    }
+    return fields;
   }
 
   #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {

@@ -11,11 +11,22 @@ import { versionFor } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
 
+/** The fields of a header that say how the log was written. */
+export interface LogTraits {
+  /** The source of the log lacks steps, so their absence does not mean that lines were lost. */
+  readonly partial?: true | undefined;
+}
+
 /** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
 export class LogWriter {
   /** The first node, if the header names its voters. A header with a whole state implies no other node. */
   #founder: Pick<Node, "configuration" | "options"> | null = null;
   readonly #begun = new Set<NodeId>();
+  readonly #traits: LogTraits;
+
+  constructor(traits: LogTraits = {}) {
+    this.#traits = traits;
+  }
 
   /**
    * Returns the lines that set the state of `node`. There are none if the header implies the state, unless `late` says
@@ -34,7 +45,9 @@ export class LogWriter {
     }
     if (isFresh) this.#founder = node;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
-    return [JSON.stringify({ version: versionOf(node), ...first, host: shellOf(node), disk: "logged" })];
+    return [
+      JSON.stringify({ version: versionOf(node), ...first, host: shellOf(node), ...this.#traits, disk: "logged" }),
+    ];
   }
 
   /** Returns a header with the states of running nodes. The later lines then do not depend on any earlier one. */

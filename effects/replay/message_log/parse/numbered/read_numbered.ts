@@ -55,7 +55,7 @@ export function* readNumbered(names: readonly string[], context: ScanContext): P
     const losses = numbered?.losses ?? [];
     return {
       text: [`${log.name} has no intact step.`, ...losses].join(" "),
-      isOmission: losses.length > 0,
+      omission: losses.length > 0 ? "missing-lines" : undefined,
       namesFile: true,
     };
   });
