@@ -98,10 +98,8 @@ export * from "./core/root_exports.ts";
 export { startHost } from "./effects/host/shell/start_host.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./effects/host/storage/storage.ts";
 export type {
-  ForwardOptions,
   HostFailure,
   HostLeader,
-  HostOptions,
   HostRequestOptions,
   RunningHost,
   StartHostOptions,

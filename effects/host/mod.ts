@@ -28,15 +28,7 @@
  * @module
  */
 export { startHost } from "./shell/start_host.ts";
-export type {
-  ForwardOptions,
-  HostFailure,
-  HostLeader,
-  HostOptions,
-  HostRequestOptions,
-  RunningHost,
-  StartHostOptions,
-} from "./shell/api.ts";
+export type { HostFailure, HostLeader, HostRequestOptions, RunningHost, StartHostOptions } from "./shell/api.ts";
 export type { HostMachine } from "../machine/machine_types.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
 export { checkStorage } from "./storage/check_storage.ts";

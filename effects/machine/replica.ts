@@ -2,8 +2,7 @@
 import type * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, NO_BYTES } from "../../core/entry.ts";
 import type { HostMachine } from "./machine_types.ts";
-import { asEither, logCodec, notBytes } from "./machine_codecs.ts";
-import { decodeUnconverted, needsNoDataTest, willSnapshotsFail } from "./untyped_codecs.ts";
+import { logCodec } from "./machine_codecs.ts";
 
 export interface Replica<State = unknown> {
   readonly state: State;
@@ -22,18 +21,11 @@ export interface MachineReplica<State = unknown> extends Replica<State> {
 /** The machine's `apply` has returned something other than a state and a reply. */
 export class InvalidResult extends TypeError {}
 
-/** `warn` is called if the machine's first snapshot would stop the host. */
-export function replicaOf<State>(
-  machine: HostMachine<State, unknown, unknown>,
-  warn: (problem: string) => void = () => {},
-): MachineReplica<State> {
+export function replicaOf<State>(machine: HostMachine<State, unknown, unknown>): MachineReplica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
-  const codec = machine.stateCodec ?? logCodec<State>("stateCodec", undefined);
-  const encoded: unknown = codec.encode(machine.initial);
-  const stateCodec = logCodec("stateCodec", machine.stateCodec, needsNoDataTest(codec, encoded));
+  const stateCodec = logCodec("stateCodec", machine.stateCodec);
   // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it.
-  let state = orThrow("The initial state", asEither(decodeUnconverted(codec, encoded)));
-  if (willSnapshotsFail(codec, machine.initial, encoded)) warn(notBytes("stateCodec", encoded));
+  let state = orThrow("The initial state", stateCodec.decode(stateCodec.encode(machine.initial)));
   const applyDecoded = (command: unknown, index: number): unknown => {
     const result = machine.apply(state, command, index);
     const isPair = Array.isArray(result) && result.length === 2;

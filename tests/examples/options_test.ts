@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { ABORT_GRACE_MS } from "../../core/leadership/claim.ts";
 import { memoryHostStorage } from "../../effects/host/mod.ts";
-import { REQUIREMENTS, settingsOf } from "../../effects/host/shell/settings.ts";
+import { settingsOf, START_HOST_OPTIONS } from "../../effects/host/shell/settings.ts";
 import { jobSettings, START_JOB_OPTIONS } from "../../effects/runtime/jobs/start_job_options.ts";
 import { NODE_DEFAULTS, START_NODE_OPTIONS } from "../../effects/runtime/node/contract/option_table.ts";
 import { MEMBER_OPTIONS } from "../../effects/runtime/replicate/member_options.ts";
@@ -47,7 +47,7 @@ function assertDefaults(table: Map<string, string>, defaults: object): void {
 
 test("the reference has the options of startHost", () => {
   const table = tableOf("start-host.md");
-  assertEquals(namesIn(table), Object.keys(REQUIREMENTS).sort());
+  assertEquals(namesIn(table), Object.keys(START_HOST_OPTIONS).sort());
   const { id: _, ...defaults } = settingsOf({ id: 1, voters: [1], storage: memoryHostStorage(), send() {} });
   assertDefaults(table, defaults);
 });

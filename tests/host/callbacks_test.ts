@@ -2,8 +2,9 @@
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
+import { warnOfStorage } from "../../effects/host/storage/warnings.ts";
 import { right } from "../support/either.ts";
-import { HostCluster, TEXT_MACHINE } from "./host_cluster.ts";
+import { HostCluster } from "./host_cluster.ts";
 import { alone, captureWarnings, soleLeader } from "./sole_host.ts";
 
 Deno.test("startHost: onStateChange is called once for each turn that has applied commands or a snapshot", async () => {
@@ -49,27 +50,43 @@ Deno.test("startHost: an error of onStateChange or onWarning stops the host", as
 Deno.test("startHost: onWarning replaces the console, also during the start", async () => {
   using printed = captureWarnings();
   const warnings: string[] = [];
-  const machine = { ...TEXT_MACHINE, stateCodec: { encode: JSON.stringify as never, decode: () => E.right("") } };
-  const { host } = await alone({ machine, onWarning: (text) => warnings.push(text) });
+  const read = () => (warnOfStorage(read, "It is damaged."), []);
+  const { host } = await alone({ storage: { read, write() {} }, onWarning: (text) => warnings.push(text) });
   host.receive(null);
   assertEquals([warnings.length, printed.length], [2, 0]);
-  assertStringIncludes(warnings[0], "raftfold: node 1 will probably stop");
+  assertStringIncludes(warnings[0], "raftfold: node 1 has a warning from its storage");
 });
 
-Deno.test("startHost: a program's class of options keeps its own methods, whatever their names", async () => {
-  using printed = captureWarnings();
+Deno.test("startHost: the options may be the methods of a class", async () => {
+  const warnings: string[] = [];
   class Options {
     id = 1;
     voters = [1];
     storage = memoryHostStorage();
     send() {}
-    onWarning() {
-      throw new Error("This method predates the option.");
+    onWarning(text: string) {
+      warnings.push(`${this.id}: ${text}`);
     }
   }
   await using host = await startHost(new Options());
   host.receive(null);
-  assertEquals(printed.length, 1);
+  assertMatch(warnings.join(), /^1: raftfold/);
+});
+
+Deno.test("startHost: a healthy cluster prints nothing through its start, a rolling restart and its shutdown", async () => {
+  using printed = captureWarnings();
+  for (const options of [{}, { forward: true, maxMessageBytes: 1_024, snapshotEvery: 2 }]) {
+    await using cluster = await HostCluster.ledBy1([1, 2, 3], options);
+    for (const id of [2, 3, 1]) {
+      await cluster.until(cluster.host(id).close());
+      cluster.running.delete(id);
+      await cluster.clock.advance(20_000);
+      for (let i = 0; i < 5; i++) right(await cluster.until(cluster.leader()!.propose("x".repeat(2_000))));
+      await cluster.start(id);
+      await cluster.clock.advance(10_000);
+    }
+  }
+  assertEquals([...printed], []);
 });
 
 Deno.test("startHost: the warning about an invalid message names its type and field, but no data", async () => {

@@ -103,8 +103,8 @@ landingTest("checkStorage explains a storage that is used wrongly", async () => 
   await assertRejects(() => checkStorage(lines), Error, "must be an object of parsed JSON, got string");
   const locked: Open = (_, { isNew }) => isNew ? memoryHostStorage() : new Promise(() => {});
   await assertRejects(() => checkStorage(locked, { timeoutMs: 1 }), Error, "release it in close");
-  await assertRejects(() => checkStorage(locked, { sequences: 0 }), TypeError, "sequences must be");
-  await assertRejects(() => checkStorage(locked, { large: "yes" as never }), TypeError, "large must be");
+  await assertRejects(() => checkStorage(locked, { sequences: 0 }), TypeError, "`sequences` must be");
+  await assertRejects(() => checkStorage(locked, { large: "yes" as never }), TypeError, "`large` must be");
 });
 
 /** Keeps every write in numbered segments, and reads segment 10 before segment 2. */

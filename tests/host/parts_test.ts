@@ -179,7 +179,7 @@ Deno.test("parts: none is sent without the option or for a message that fits, an
   await assertRejects(
     () => alone({ maxMessageBytes: 1_023 }),
     TypeError,
-    "maxMessageBytes must be a number of at least 1024",
+    "`maxMessageBytes` must be a number of at least 1024",
   );
 });
 

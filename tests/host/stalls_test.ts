@@ -28,7 +28,7 @@ Deno.test("stalls: each one causes one warning, with the peer, the size, the err
     assertEquals(cluster.warnings.length, count);
     assertMatch(
       cluster.warnings[0],
-      RegExp(`node 3.* ${bytes} bytes.*maxMessageBytes.*slow disk.*older release.*lost storage.*413`),
+      RegExp(`node 3.* ${bytes} bytes.*maxMessageBytes.*slow disk.*lost storage.*413`),
     );
     cluster.delaysOf = () => [1];
     await cluster.clock.advance(1_500);

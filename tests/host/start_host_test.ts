@@ -383,15 +383,15 @@ Deno.test("startHost: invalid messages change nothing, and cause one warning", a
 
 Deno.test("startHost: a failed start names its cause, and closes the storage", async () => {
   const cases: Record<string, object> = {
-    'id must be a positive integer, got "1"': { id: "1" },
+    '`id` must be a positive integer, got "1"': { id: "1" },
     "got [1, 1]": { voters: [1, 1] },
-    'Unknown option "stateMachine"': { stateMachine: TEXT_MACHINE },
-    "tickMs must be": { tickMs: 0 },
+    "Unknown option `stateMachine`": { stateMachine: TEXT_MACHINE },
+    "`tickMs` must be": { tickMs: 0 },
     "raft.electionTick must be greater": { raft: { electionTick: 1 } },
-    "raft.preVote must be a boolean": { raft: { preVote: "false" } },
-    "raft.readOnlyOption must be safe": { raft: { readOnlyOption: "leaseBased" } },
-    "raft.promiseMs must be 0": { raft: { promiseMs: 900 } },
-    "raft.disableProposalForwarding must be true": { raft: { disableProposalForwarding: false } },
+    "`raft.preVote` must be true or false": { raft: { preVote: "false" } },
+    "`raft.readOnlyOption` must be safe": { raft: { readOnlyOption: "leaseBased" } },
+    "`raft.promiseMs` must be 0": { raft: { promiseMs: 900 } },
+    "`raft.disableProposalForwarding` must be true": { raft: { disableProposalForwarding: false } },
     "give the machine a stateCodec": { machine: { ...TEXT_MACHINE, initial: new Set() } },
     "Write 1 cannot be decoded": {},
   };

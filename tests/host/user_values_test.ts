@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { left, right } from "../support/either.ts";
 import { HostCluster, TEXT_MACHINE, type TextOptions } from "./host_cluster.ts";
-import { captureWarnings, failureOf, soleLeader } from "./sole_host.ts";
+import { failureOf, soleLeader } from "./sole_host.ts";
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const decode = (data: unknown) => E.right(data instanceof Uint8Array ? new TextDecoder().decode(data) : "");
@@ -25,117 +25,33 @@ function overwrite(value: unknown): void {
   if (Array.isArray(value)) value.push(77);
 }
 
-Deno.test("startHost: a snapshot that is not bytes stops the host, and all data returns with a correct codec", async () => {
+Deno.test("startHost: a stateCodec that returns no Uint8Array is refused at the start", async () => {
   const mistakes: Record<string, (text: string) => unknown> = {
     text: (text) => JSON.stringify(text),
-    "text of digits": (text) => `${text.length}`,
-    number: (text) => text.length,
     nothing: () => {},
-    object: (text) => ({ text }),
-    "object with a length": (text) => ({ text, length: 0 }),
     promise: (text) => Promise.resolve(utf8(text)),
-    DataView: (text) => new DataView(utf8(text).buffer),
-    "array of strings": (text) => ["text", text],
-    "wide numbers": (text) => Uint32Array.of(1_000, ...utf8(text)),
-    BigInt64Array: (text) => BigInt64Array.of(BigInt(text.length)),
-    "array of bigints": (text) => [BigInt(text.length)],
-    "array of objects": (text) => [{ text }],
-    Map: (text) => new Map([["text", text]]),
-  };
-  for (const [name, encode] of Object.entries(mistakes)) {
-    using warnings = captureWarnings();
-    const storage = memoryHostStorage();
-    const host = await soleLeader({ storage, ...withStateCodec(encode) });
-    assertEquals(warnings.map((text) => text.includes("stateCodec.encode must return")), [true], name);
-    right(await host.propose("a"));
-    host.takeSnapshot();
-    await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array", name);
-    assertEquals((await soleLeader({ storage, ...withStateCodec(utf8) })).state, "a", name);
-  }
-});
-
-Deno.test("startHost: small numbers in a wide array are refused if the codec reads them from its buffer", async () => {
-  using warnings = captureWarnings();
-  const stateCodec = {
-    encode: (numbers: number[]) => Uint32Array.from(numbers),
-    decode: ({ buffer }: Uint8Array) => E.right([...new Uint32Array(buffer)]),
-  };
-  const machine = { initial: [0, 0, 0, 0], apply: () => [[1, 2, 0, 0], 0], stateCodec } as never;
-  const options = { storage: memoryHostStorage(), machine };
-  const host = await soleLeader(options);
-  assertEquals(warnings.length, 1);
-  right(await host.propose("a"));
-  host.takeSnapshot();
-  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
-  assertEquals<unknown>((await soleLeader(options)).state, [1, 2, 0, 0]);
-});
-
-Deno.test("startHost: a codec that saves nothing is refused, even if it decodes to the live state", async () => {
-  using _ = captureWarnings();
-  const store = { count: 0 };
-  const stateCodec = { encode() {}, decode: () => E.right(store) };
-  const host = await soleLeader({
-    machine: { initial: store, apply: () => [store, ++store.count], stateCodec } as never,
-  });
-  right(await host.propose("a"));
-  host.takeSnapshot();
-  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
-});
-
-Deno.test("startHost: a snapshot may be any sequence of bytes", async () => {
-  const forms: Record<string, (text: string) => unknown> = {
-    Buffer: (text) => Buffer.from(text),
     ArrayBuffer: (text) => utf8(text).buffer,
     array: (text) => [...utf8(text)],
-    iterator: (text) => utf8(text).values(),
-    "array-like": (text) => ({ ...[...utf8(text)], length: utf8(text).length }),
-    Int8Array: (text) => new Int8Array(utf8(text)),
-    Uint16Array: (text) => new Uint16Array(utf8(text)),
+    Uint32Array: (text) => Uint32Array.from(utf8(text)),
   };
-  for (const [name, encode] of Object.entries(forms)) {
-    using warnings = captureWarnings();
-    const options = { storage: memoryHostStorage(), ...withStateCodec(encode) };
-    const host = await soleLeader(options);
-    right(await host.propose("é"));
-    right(await host.takeSnapshot());
-    await host.close();
-    assertEquals([(await soleLeader(options)).state, warnings], ["é", []], name);
+  for (const [name, encode] of Object.entries(mistakes)) {
+    const start = () => soleLeader(withStateCodec(encode));
+    await assertRejects(start, TypeError, "stateCodec.encode must return a Uint8Array", name);
   }
 });
 
-Deno.test("startHost: a machine without a state may save nothing", async () => {
-  using warnings = captureWarnings();
-  const stateCodec = { encode() {}, decode: () => E.right(null) };
-  const host = await soleLeader({ machine: { initial: null, apply: () => [null, 0], stateCodec } as never });
-  assertEquals([await host.takeSnapshot(), warnings], [E.right(1), []]);
-});
+Deno.test("startHost: a later snapshot that is not bytes stops the host, and all data returns with a correct codec", async () => {
+  const storage = memoryHostStorage();
+  const host = await soleLeader({ storage, ...withStateCodec((text) => text === "" ? utf8(text) : text) });
+  right(await host.propose("é"));
+  assertEquals(failureOf(await host.takeSnapshot()), ["Stopped", true]);
+  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
 
-Deno.test("startHost: a snapshot may be other numbers, or nothing, if the codec gets its state back", async () => {
-  using _ = captureWarnings();
-  let nonce = 0;
-  const stateCodecs = [
-    {
-      encode: (n: number) => Int8Array.of(n >> 8, n, ++nonce),
-      decode: ([high, low]: Uint8Array) => E.right(high << 8 | low),
-    },
-    { encode: (n: number) => [n >> 8, n], decode: ([high, low]: Uint8Array) => E.right(high << 8 | low & 255) },
-    { encode: (n: number) => [n > 0], decode: ([bit]: Uint8Array) => E.right(bit * 1_000) },
-    {
-      encode: (n: number) => n > 0 ? undefined : Uint8Array.of(0),
-      decode: (data: Uint8Array) => E.right(data.length ? 0 : 1_000),
-    },
-    { encode() {}, decode: () => E.right(1_000) },
-    { encode: () => 0, decode: () => E.right(1_000) },
-  ];
-  for (const stateCodec of stateCodecs) {
-    const machine = { initial: 0, apply: () => [1_000, 0], stateCodec } as never;
-    const options = { storage: memoryHostStorage(), machine };
-    const host = await soleLeader(options);
-    right(await host.propose("a"));
-    right(await host.takeSnapshot());
-    await host.close();
-    assertEquals<unknown>((await soleLeader(options)).state, 1_000);
-  }
+  const options = { storage, ...withStateCodec((text) => Buffer.from(text)) };
+  const restarted = await soleLeader(options);
+  right(await restarted.takeSnapshot());
+  await restarted.close();
+  assertEquals((await soleLeader(options)).state, "é");
 });
 
 Deno.test("startHost: a command whose bytes the log would change is refused", async () => {
@@ -198,7 +114,7 @@ Deno.test("startHost: two hosts share no buffer, so a quiet one neither holds no
 Deno.test("startHost: a state that is its own bytes is copied from the initial one", async () => {
   const initial = Buffer.of(0);
   const stateCodec = { encode: (data: Buffer) => data, decode: E.right };
-  const apply = (data: Buffer) => [data, data.writeUInt8(5)];
+  const apply = (data: Uint8Array) => [data.fill(5), 0];
   const host = await soleLeader({ machine: { initial, apply, stateCodec } as never });
   right(await host.propose("a"));
   assertEquals([[...host.state], [...initial]], [[5], [0]] as unknown);

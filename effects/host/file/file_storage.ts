@@ -1,4 +1,5 @@
 // Stores a node's writes in one file. A write is appended to it, unless it has a snapshot and so replaces the file.
+import { formatValue } from "../../../core/arguments/format_value.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
@@ -6,7 +7,6 @@ import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
 import type { OpenLock } from "../../base/platform/lock_file.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
-import { refuse } from "../../machine/validate.ts";
 import { readContents } from "./contents.ts";
 import { encodeLine, LINE_BREAK } from "./lines.ts";
 import type { Location } from "./location.ts";
@@ -99,7 +99,9 @@ class StorageFile {
 
   write(write: HostWrite): Promise<void> {
     return this.#perform(async () => {
-      if (!isObject(write) || write.snapshot === undefined) refuse("A write", "a HostWrite", write);
+      if (!isObject(write) || write.snapshot === undefined) {
+        throw new TypeError(`A write must be a HostWrite, got ${formatValue(write)}.`);
+      }
       await (write.snapshot === null ? this.#append(encodeLine(write)) : this.#replace(encodeLine(write)));
       this.#setTrace();
     });

@@ -1,8 +1,11 @@
 // Opens the file storage on the real file system.
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, PATH, required } from "../../base/options/types.ts";
 import type { HostStorage } from "../storage/storage.ts";
-import { definedOptions, refuse } from "../../machine/validate.ts";
 import { openStorage } from "./file_storage.ts";
 import { systemLocation } from "./location.ts";
+
+const OPTIONS: OptionTable = { isNew: required({ ...BOOLEAN, name: "true at a node's first start, and false later" }) };
 
 /**
  * Opens the storage of one node in the file `path`, whose directory must exist. The storage holds a lock on `PATH.lock`
@@ -26,8 +29,7 @@ export async function openFileStorage(
   path: string,
   options: { readonly isNew: boolean },
 ): Promise<Required<HostStorage>> {
-  if (typeof path !== "string" || path === "") refuse("The path", "the name of a file", path);
-  const { isNew } = definedOptions(options, ["isNew"]);
-  if (typeof isNew !== "boolean") refuse("isNew", "true at a node's first start, and false later", isNew);
+  decodeOrThrow({ path }, { path: required(PATH) });
+  const { isNew } = decodeOrThrow(options, OPTIONS);
   return await openStorage(systemLocation(path), isNew);
 }

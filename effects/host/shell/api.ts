@@ -12,28 +12,8 @@ import type { HostMachine } from "../../machine/machine_types.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { HostStorage } from "../storage/storage.ts";
 
-/**
- * All options of `startHost`. An unknown option is refused. Later releases may add optional fields to this interface, so do
- * not build a value of the type `Required<StartHostOptions>`.
- */
-export interface StartHostOptions<State = undefined, Command = never, Reply = never>
-  extends HostOptions<State, Command, Reply>, ForwardOptions {
-  /**
-   * Called with the machine's state after commands or a snapshot have been applied. Commands that are applied together cause
-   * one call. Do not modify the state. If it throws or rejects, the host stops.
-   */
-  onStateChange?(state: State): unknown;
-  /**
-   * The size of the largest message that `send` may get, in UTF-8 bytes of its JSON, and at least 1,024. Larger messages travel
-   * in parts, which all nodes must understand: upgrade them to 0.14.0 first. Default: `Infinity`.
-   */
-  readonly maxMessageBytes?: number;
-  /** Called with each warning. If it throws or rejects, the host stops. Default: `console.warn`. */
-  readonly onWarning?: (message: string) => unknown;
-}
-
-/** The basic options of `startHost`. This interface gains no fields; `StartHostOptions` has all options. */
-export interface HostOptions<State = undefined, Command = never, Reply = never> {
+/** The options of `startHost`. An unknown option is refused. */
+export interface StartHostOptions<State = undefined, Command = never, Reply = never> {
   /** The node's id, a positive integer. A node that has lost its storage needs a new one. */
   readonly id: NodeId;
   /** The cluster's first voters. Pass the same ids at every start, also to a node that joins later. */
@@ -46,6 +26,23 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
   readonly machine?: HostMachine<State, Command, Reply>;
   /** Called whenever the host's `leader` changes, also when the host stops. If it throws, the host stops. */
   readonly onLeaderChange?: (leader: Option<HostLeader>) => unknown;
+  /**
+   * Called with the machine's state after commands or a snapshot have been applied. Commands that are applied together cause
+   * one call. Do not modify the state. If it throws or rejects, the host stops.
+   */
+  onStateChange?(state: State): unknown;
+  /**
+   * The size of the largest message that `send` may get, in UTF-8 bytes of its JSON, and at least 1,024. Larger messages travel
+   * in parts. Default: `Infinity`.
+   */
+  readonly maxMessageBytes?: number;
+  /** Called with each warning. If it throws or rejects, the host stops. Default: `console.warn`. */
+  readonly onWarning?: (message: string) => unknown;
+  /**
+   * Whether `propose` and `read` work at every member. They then wait for a leader, which needs this option too, and
+   * survive its replacement wherever that is safe. Default: false, so they fail with `NotLeader` on other nodes.
+   */
+  readonly forward?: boolean;
   /** The milliseconds between ticks. Without a leader, an election starts after 10 to 20 ticks. Default: 100. */
   readonly tickMs?: number;
   /**
@@ -64,15 +61,6 @@ export interface HostOptions<State = undefined, Command = never, Reply = never> 
   readonly random?: Pick<Random, "next">;
   /** The reducer. To record a message log, pass the `step` of `recordLog`. */
   readonly step?: (node: Node, message: Message) => Step;
-}
-
-/** The option `forward` of `startHost`. */
-export interface ForwardOptions {
-  /**
-   * Whether `propose` and `read` work at every member. They then wait for a leader, which needs this option too, and
-   * survive its replacement wherever that is safe. Default: false, so they fail with `NotLeader` on other nodes.
-   */
-  readonly forward?: boolean;
 }
 
 /** The leader as one node sees it. It may already have been replaced. */

@@ -9,14 +9,20 @@ import { isPending, replyTo } from "../../../core/host/outcome.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import type { OptionType } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { areDistinctIds, definedOptions, refuse } from "../../machine/validate.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
 import type { Driver } from "./driver.ts";
 import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";
 import type { Batch, Procedure } from "./requests.ts";
+import { areDistinctIds } from "./settings.ts";
 
 type MemberChanges = Parameters<RunningHost["changeMembers"]>[0];
+
+const IDS: OptionType = { name: "an array of distinct positive integers", is: areDistinctIds };
+
+const MEMBER_CHANGES: OptionTable<MemberChanges> = { addVoters: IDS, addLearners: IDS, remove: IDS };
 
 const CHANGE_TYPES: Readonly<Record<string, ChangeType>> = {
   addVoters: "addNode",
@@ -175,11 +181,12 @@ function copyIds({ autoLeave, learners, learnersNext, voters, votersOutgoing }: 
 
 /** Throws if the input is invalid. */
 function listChanges(wanted: MemberChanges): readonly Change[] {
-  const changes = Object.entries(definedOptions(wanted, Object.keys(CHANGE_TYPES))).flatMap(([name, ids]) => {
-    if (!areDistinctIds(ids)) refuse(name, "an array of distinct positive integers", ids);
-    return ids.map((id) => ({ type: CHANGE_TYPES[name], id }));
-  });
+  const changes = Object.entries(decodeOrThrow(wanted, MEMBER_CHANGES)).flatMap(([name, ids]) =>
+    ids.map((id) => ({ type: CHANGE_TYPES[name], id }))
+  );
   const ids = changes.map(({ id }) => id);
-  if (ids.length === 0 || !areDistinctIds(ids)) refuse("The changed nodes", "one or more distinct ids", ids);
+  if (ids.length === 0 || !areDistinctIds(ids)) {
+    throw new TypeError(`The changed nodes must be one or more distinct ids, got [${ids.join(", ")}].`);
+  }
   return changes;
 }

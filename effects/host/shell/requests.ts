@@ -10,9 +10,9 @@ import { MAX_WAITING } from "../../../core/host/forwarding/protocol.ts";
 import type { Ticket } from "../../../core/message.ts";
 import { systemClock } from "../../base/clock/clock.ts";
 import { FutileWorkWatch } from "../../base/futile_work.ts";
-import { hasMethod } from "../../base/options/guards.ts";
+import { decodeRequestOptions, type OptionTable } from "../../base/options/decode.ts";
+import { NON_NEGATIVE, SIGNAL } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { definedOptions, refuse } from "../../machine/validate.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
 import { Deadline, type Limits } from "./deadlines.ts";
 import { failure, FAILURES, invalid, MESSAGES, type Outcome } from "./failures.ts";
@@ -20,6 +20,8 @@ import type { Settings } from "./settings.ts";
 
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
+
+const REQUEST_OPTIONS: OptionTable<HostRequestOptions> = { timeoutMs: NON_NEGATIVE, signal: SIGNAL };
 
 /** The queues, in the order in which a turn visits them. New batches come last, so they overtake no waiting one. */
 const WAITS = [
@@ -194,7 +196,9 @@ export class Requests {
     try {
       if (options !== undefined) checkOptions(options);
       const data = encode?.() ?? NO_BYTES;
-      if (data.length > MAX_WAITING.bytes) refuse("A command", `at most ${MAX_WAITING.bytes} bytes`, data.length);
+      if (data.length > MAX_WAITING.bytes) {
+        throw new RangeError(`A command must be at most ${MAX_WAITING.bytes} bytes, got ${data.length}.`);
+      }
       if (options?.signal?.aborted) return failure("Aborted");
       if (this.#count >= MAX_WAITING.count) return FAILURES.TooManyRequests;
       return this.#bytes + data.length > MAX_WAITING.bytes ? FAILURES.TooManyBytes : E.right(data);
@@ -278,8 +282,6 @@ export function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void 
 }
 
 function checkOptions(options: HostRequestOptions): void {
-  if (hasMethod("addEventListener")(options)) throw new TypeError("Pass the signal as { signal }.");
-  const { signal, timeoutMs = 0 } = definedOptions(options, ["timeoutMs", "signal"]);
-  if (typeof timeoutMs !== "number" || !(timeoutMs >= 0)) refuse("timeoutMs", "a non-negative number", timeoutMs);
-  if (signal !== undefined && !hasMethod("addEventListener")(signal)) refuse("signal", "an AbortSignal", signal);
+  if (SIGNAL.is(options)) throw new TypeError("Pass the signal as { signal }.");
+  decodeRequestOptions(options, REQUEST_OPTIONS);
 }

@@ -1,14 +1,25 @@
 // Validates the options of `startHost`, and fills in their defaults.
+import { formatValue } from "../../../core/arguments/format_value.ts";
+import type { NodeId } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
-import { DEFAULT_OPTIONS, type Options, options as validateOptions } from "../../../core/options.ts";
+import { OPTION_TYPES, type Options, options as validateOptions } from "../../../core/options.ts";
 import { step } from "../../../core/step.ts";
-import { markShell } from "../../json/shell_marks.ts";
-import { isObject } from "../../json/struct.ts";
 import { systemClock } from "../../base/clock/clock.ts";
-import { hasMethod, isFunction } from "../../base/options/guards.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import {
+  BOOLEAN,
+  CLOCK,
+  FUNCTION,
+  implementing,
+  optionsOf,
+  POSITIVE_INTEGER,
+  RANDOM,
+  required,
+} from "../../base/options/types.ts";
 import { systemRandom } from "../../base/random/random.ts";
-import { areDistinctIds, definedOptions, isPositiveInteger, refuse } from "../../machine/validate.ts";
+import { markShell } from "../../json/shell_marks.ts";
+import { MACHINE } from "../../machine/machine_option.ts";
 import type { StartHostOptions } from "./api.ts";
 
 type GivenOptions = Omit<StartHostOptions<unknown>, "machine">;
@@ -34,37 +45,36 @@ const DEFAULTS = {
   onWarning: (message: string): void => console.warn(message),
 };
 
-/** Releases without these options have refused them as own fields, but a program's class may have members of these names. */
-const NOT_INHERITED: readonly string[] = ["maxMessageBytes", "onStateChange", "onWarning"];
-
-export const REQUIREMENTS: Readonly<
-  Record<keyof GivenOptions | "machine", readonly [string, (value: unknown) => boolean]>
-> = {
-  id: ["a positive integer", isPositiveInteger],
-  voters: ["a non-empty array of distinct positive integers", (ids) => areDistinctIds(ids) && ids.length > 0],
-  storage: [
+export const START_HOST_OPTIONS: OptionTable<StartHostOptions> = {
+  id: required(POSITIVE_INTEGER),
+  voters: required({
+    name: "a non-empty array of distinct positive integers",
+    is: (ids) => areDistinctIds(ids) && ids.length > 0,
+  }),
+  storage: required(implementing(
     "an object with read and write, such as memoryHostStorage() or the result of openFileStorage",
-    (storage) => hasMethod("read")(storage) && hasMethod("write")(storage),
-  ],
-  send: ["a function", isFunction],
-  machine: ["an object with initial and apply", (machine) => machine === undefined || isMachine(machine)],
-  forward: ["true or false", (forward) => typeof forward === "boolean"],
-  maxMessageBytes: [
-    `a number of at least ${MIN_MESSAGE_BYTES}`,
-    (bytes) => typeof bytes === "number" && bytes >= MIN_MESSAGE_BYTES,
-  ],
-  onLeaderChange: ["a function", isFunction],
-  onStateChange: ["a function", isFunction],
-  onWarning: ["a function", isFunction],
-  tickMs: ["a positive number", (ms) => Number.isFinite(ms) && Number(ms) > 0],
-  snapshotEvery: [
-    "a positive integer or Infinity",
-    (count = Infinity) => count === Infinity || isPositiveInteger(count),
-  ],
-  raft: ["an object", isObject],
-  clock: ["a Clock, such as new SimulatedClock()", hasMethod("after")],
-  random: ["a Random, such as seededRandom(1)", hasMethod("next")],
-  step: ["a function, such as recordLog().step", isFunction],
+    "read",
+    "write",
+  )),
+  send: required(FUNCTION),
+  machine: MACHINE,
+  forward: BOOLEAN,
+  maxMessageBytes: {
+    name: `a number of at least ${MIN_MESSAGE_BYTES}`,
+    is: (bytes) => typeof bytes === "number" && bytes >= MIN_MESSAGE_BYTES,
+  },
+  onLeaderChange: FUNCTION,
+  onStateChange: FUNCTION,
+  onWarning: FUNCTION,
+  tickMs: { name: "a positive number", is: (ms) => Number.isFinite(ms) && Number(ms) > 0 },
+  snapshotEvery: {
+    name: "a positive integer or Infinity",
+    is: (count) => count === Infinity || POSITIVE_INTEGER.is(count),
+  },
+  raft: optionsOf(OPTION_TYPES),
+  clock: CLOCK,
+  random: RANDOM,
+  step: FUNCTION,
 };
 
 /** Other values would need leases, forwarding, reports of health, or a host that supervises membership changes. */
@@ -87,30 +97,22 @@ const DEFAULT_RAFT: Partial<Options> = {
 
 /** Throws a `TypeError` for the first invalid option. */
 export function settingsOf(given: GivenOptions): Settings {
-  const defined = definedOptions(given, Object.keys(REQUIREMENTS));
-  for (const name of NOT_INHERITED) if (!Object.hasOwn(given, name)) Reflect.deleteProperty(defined, name);
-  const settings = { ...DEFAULTS, ...defined };
-  for (const [name, [requirement, isValid]] of Object.entries(REQUIREMENTS)) {
-    const value = Reflect.get(settings, name);
-    if (!isValid(value)) refuse(name, requirement, value);
-  }
-  const raft = raftOptions(definedOptions(settings.raft, Object.keys(DEFAULT_OPTIONS)));
-  return { ...settings, voters: [...settings.voters], raft };
+  const settings = { ...DEFAULTS, ...decodeOrThrow(given, START_HOST_OPTIONS) };
+  return { ...settings, voters: [...settings.voters], raft: raftOptions(settings.raft) };
+}
+
+export function areDistinctIds(ids: unknown): ids is readonly NodeId[] {
+  return Array.isArray(ids) && ids.every(POSITIVE_INTEGER.is) && new Set(ids).size === ids.length;
 }
 
 function raftOptions(given: Partial<Options>): Options {
-  for (const [name, value] of Object.entries(given)) {
-    const fixed = Reflect.get(FIXED_RAFT, name) ?? value;
-    if (!Object.is(value, fixed)) refuse(`raft.${name}`, `${fixed} in startHost`, value);
-    const type = typeof Reflect.get(DEFAULT_OPTIONS, name);
-    const givenType = typeof value;
-    if (givenType !== type) refuse(`raft.${name}`, `a ${type}`, value);
+  for (const [name, fixed] of Object.entries(FIXED_RAFT)) {
+    const value = Reflect.get(given, name) ?? fixed;
+    if (value !== fixed) {
+      throw new TypeError(`\`raft.${name}\` must be ${fixed} in startHost, got ${formatValue(value)}.`);
+    }
   }
   const options = validateOptions({ ...DEFAULT_RAFT, ...given, ...FIXED_RAFT });
   if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message.replaceAll("`", "")}`);
   return markShell(options.right, "startHost");
-}
-
-function isMachine(machine: unknown): boolean {
-  return isObject(machine) && "initial" in machine && isFunction(machine.apply);
 }

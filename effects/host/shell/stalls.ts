@@ -13,7 +13,7 @@ import type { Settings, Warn } from "./settings.ts";
 
 const CAUSES =
   "The likely causes are a network that drops such messages or limits their size (set or lower maxMessageBytes), " +
-  "or, on that node, a slow disk, an older release that refuses parts, or a lost storage.";
+  "or, on that node, a slow disk or a lost storage.";
 /** A leader confirms a read only after it has committed an entry of its term. */
 const READ_CAUSES =
   "That leader may still be waiting for a majority, for example while this node catches up from a snapshot. " +

@@ -16,7 +16,7 @@ import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, ownerOf, recover, storageIdsIn } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
-import type { HostLeader, HostOptions, RunningHost, StartHostOptions } from "./api.ts";
+import type { HostLeader, RunningHost, StartHostOptions } from "./api.ts";
 import type { HostMachine } from "../../machine/machine_types.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "../../machine/replica.ts";
@@ -54,15 +54,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * @category Start here
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
-  // With the first alternative, a type that is derived from this parameter does not need the options since 0.13.0.
-  // `onStateChange` helps to determine `State` only beside a machine, because a class may have its own method of that name.
-  options:
-    | HostOptions<State, Command, Reply>
-    | (Omit<StartHostOptions<State, Command, Reply>, "onStateChange"> & { readonly onStateChange?: undefined })
-    | (
-      & Omit<StartHostOptions<State, Command, Reply>, "onStateChange">
-      & Pick<StartHostOptions<State, Command, Reply> & { readonly machine: unknown }, "machine" | "onStateChange">
-    ),
+  options: StartHostOptions<State, Command, Reply>,
 ): Promise<RunningHost<State, Command, Reply>> {
   const storage = options?.storage;
   if (STORAGES_IN_USE.has(storage)) {
@@ -81,8 +73,7 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     // An error of `onWarning` stops the host, so the warnings of the start wait until there is one.
     const earlyWarnings: string[] = [];
     let warn: Warn = (text) => earlyWarnings.push(text);
-    const warnOfCodec = (problem: string): void => warn(`will probably stop at its first snapshot. ${problem}`);
-    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine, warnOfCodec);
+    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine);
     stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const stored = await storage.read();
     const turns = new Turns(settings, replica, recoverNode(settings, stored), storageIdsIn(stored), release);

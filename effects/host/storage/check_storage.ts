@@ -3,10 +3,12 @@ import { E, O } from "../../../core/fp_ts.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Durable } from "../../../core/start.ts";
 import { after } from "../../base/clock/clock.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, DURATION, POSITIVE_INTEGER, required } from "../../base/options/types.ts";
+import { isFunction } from "../../base/options/guards.ts";
 import { partsOf } from "../../base/parts_of.ts";
 import { randomName, seededRandom, systemRandom } from "../../base/random/random.ts";
 import { foldPersists } from "../fold_persists.ts";
-import { definedOptions, refuse } from "../../machine/validate.ts";
 import { formatIds } from "./id_list.ts";
 import {
   type Action,
@@ -20,7 +22,13 @@ import {
 } from "./sequences.ts";
 import { encodeWrite, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
 
-const OPTION_NAMES = ["seed", "sequences", "timeoutMs", "large"];
+const OPTIONS: OptionTable = {
+  seed: { name: "an integer", is: Number.isSafeInteger },
+  sequences: POSITIVE_INTEGER,
+  timeoutMs: DURATION,
+  large: BOOLEAN,
+};
+
 const ACTIONS_PER_SEQUENCE = 30;
 const MAX_SHRINK_ATTEMPTS = 60;
 /** An attempt repeats real writes, so a long sequence gets fewer attempts. */
@@ -63,25 +71,6 @@ class StorageTimeout extends Error {}
  * ones together, so raise `sequences` to fill large segments or pages. `large` adds writes of 3 MB and a snapshot that
  * replaces 1,100 writes, as a host with default options makes them (default: false).
  */
-export function checkStorage(
-  open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
-  options?: {
-    readonly seed?: number;
-    readonly sequences?: number;
-    readonly timeoutMs?: number;
-    readonly large?: boolean;
-  },
-): Promise<void>;
-/** Tests a storage without large writes. */
-// This signature comes last, because `Parameters<typeof checkStorage>` takes the last one.
-export function checkStorage(
-  open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
-  options?: {
-    readonly seed?: number;
-    readonly sequences?: number;
-    readonly timeoutMs?: number;
-  },
-): Promise<void>;
 export async function checkStorage(
   open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
   options: {
@@ -91,12 +80,8 @@ export async function checkStorage(
     readonly large?: boolean;
   } = {},
 ): Promise<void> {
-  const { large = false, seed = 1, sequences = 8, timeoutMs = 30_000 } = definedOptions(options, OPTION_NAMES);
-  if (typeof open !== "function") refuse("The first argument", "a function that opens a named storage", open);
-  if (!Number.isSafeInteger(seed)) refuse("seed", "an integer", seed);
-  if (!Number.isSafeInteger(sequences) || sequences < 1) refuse("sequences", "a positive integer", sequences);
-  if (!(timeoutMs > 0)) refuse("timeoutMs", "a positive number", timeoutMs);
-  if (typeof large !== "boolean") refuse("large", "true or false", large);
+  decodeOrThrow({ open }, { open: required({ name: "a function that opens a named storage", is: isFunction }) });
+  const { large = false, seed = 1, sequences = 8, timeoutMs = 30_000 } = decodeOrThrow(options, OPTIONS);
 
   const attempt = (actions: readonly Action[]): Promise<Failure | null> => {
     const name = `check_${randomName(systemRandom)}`;

@@ -1,6 +1,8 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
+import { FUNCTION } from "../../base/options/types.ts";
 import { ADAPTER_HOOKS, type AdapterHooks } from "../adapter_hooks.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { Codec, StateMachine } from "../state_machine.ts";
@@ -8,7 +10,7 @@ import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.t
 import type { HostMachine } from "../machine_types.ts";
 import { logCodec } from "../machine_codecs.ts";
 import { InvalidResult, orThrow, replicaOf } from "../replica.ts";
-import { definedOptions, refuse } from "../validate.ts";
+import { requireMachine } from "../machine_option.ts";
 import { copyData } from "./copy_data.ts";
 import { hashState } from "./state_hash.ts";
 import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
@@ -54,15 +56,9 @@ export function stateMachineOf<
 ): StateMachine<Proposed<Command, Decoded>, Reply, Query, Answer> & {
   readonly codec: { readonly query: Codec<Query>; readonly answer: Codec<Answer> };
 } {
-  if (typeof machine?.apply !== "function" || !("initial" in machine)) {
-    refuse("The machine", "an object with initial and apply", machine);
-  }
-  const { query, withTime } = definedOptions(options, ["query", "withTime"]);
-  if (query !== undefined && typeof query !== "function") refuse("query", "a function", query);
-  if (withTime !== undefined && typeof withTime !== "function") refuse("withTime", "a function", withTime);
-  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>, (problem) => {
-    throw new TypeError(problem);
-  });
+  requireMachine(machine);
+  const { query, withTime } = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION });
+  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>);
   // Without `query`, the answer is the state.
   const stateCodec = logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>;
   let applied = -1;

@@ -1,7 +1,6 @@
 // Copies a state or a reply into a form that can be compared later, because a machine may update its state in place.
 // Nothing here recurses, so long chains and cycles are safe.
 import { isInstance } from "../../base/realm.ts";
-import { classOf } from "./classes.ts";
 
 /** A primitive value, or a {@linkcode Composite}. */
 export type Captured = unknown;
@@ -36,8 +35,6 @@ export interface Capture {
   readonly mayHideData: boolean;
   /** The name of a user's class in it. */
   readonly userClass: string | undefined;
-  /** The name of a class in it that is known to have private data. */
-  readonly privateClass: string | undefined;
   readonly functions: readonly object[];
 }
 
@@ -47,31 +44,25 @@ export const BYTES_PER_VALUE = 32;
 /** A longer array is probably sparse, so it is read by its keys. */
 const MAX_DENSE_LENGTH = 2 ** 24;
 
-const TRANSPARENT_KINDS: ReadonlySet<string> = new Set(["Object", NULL_PROTOTYPE, "Array", "Map", "Set", "Date"]);
-
-/** The objects in `captured` are not read again. */
-export function capture(value: unknown, captured?: ReadonlyMap<object, Composite>): Capture {
+export function capture(value: unknown): Capture {
   if (!isReference(value)) {
     return {
       root: comparable(value),
       size: sizeOf(value),
       mayHideData: false,
       userClass: undefined,
-      privateClass: undefined,
       functions: NONE,
     };
   }
   const composites = new Map<object, Composite>();
   let size = 0;
-  let mayHideData = false;
   let userClass: string | undefined;
-  let privateClass: string | undefined;
   const functions: object[] = [];
   const keyLists = new Map<unknown, readonly unknown[]>();
   const visit = (child: unknown): Captured => {
     size += sizeOf(child);
     if (!isReference(child)) return comparable(child);
-    const known = composites.get(child) ?? captured?.get(child);
+    const known = composites.get(child);
     if (known !== undefined) known.isShared = true;
     else composites.set(child, new Composite(kindOf(child), child));
     return known ?? composites.get(child);
@@ -81,13 +72,10 @@ export function capture(value: unknown, captured?: ReadonlyMap<object, Composite
   for (const [object, composite] of composites) {
     fill(composite, object, visit);
     composite.keys = sharedKeys(keyLists, composite.keys);
-    const isOpaque = !TRANSPARENT_KINDS.has(composite.kind) && !ArrayBuffer.isView(object);
-    mayHideData ||= isOpaque;
     if (typeof object === "function") functions.push(object);
-    else if (isOpaque && composite.text === "" && classOf(object).hasMembers) userClass ??= composite.kind;
-    if (hasPrivateData(composite)) privateClass ??= composite.kind;
+    else if (isOfUserClass(composite)) userClass ??= composite.kind;
   }
-  return { root, size, mayHideData, userClass, privateClass, functions };
+  return { root, size, mayHideData: functions.length > 0 || userClass !== undefined, userClass, functions };
 }
 
 /** The records of a table have the same keys, and one list for all of them saves a third of the memory. */
@@ -133,12 +121,11 @@ export function haveSameKeys(one: readonly unknown[], other: readonly unknown[])
   return one.length === other.length && one.every((key, i) => key === other[i]);
 }
 
-/** That includes an instance that has methods but no fields, and an object whose fields are all closures. */
-function hasPrivateData({ access, source, text, values }: Composite): boolean {
-  if (typeof source === "function" || text !== "" || access !== "field") return false;
-  const { hasMembers, hasPrivateData } = classOf(source);
-  const isMethod = (value: Captured): boolean => value instanceof Composite && typeof value.source === "function";
-  return hasPrivateData || (values.length === 0 ? hasMembers : Array.prototype.every.call(values, isMethod));
+/** The fields of such an object may be caches, or a layout, and its data may be private. */
+export function isOfUserClass({ access, kind, source, text }: Composite): boolean {
+  const hasOnlyFields = access === "field" && text === "" && typeof source !== "function";
+  const isPlain = kind === "Object" || kind === NULL_PROTOTYPE || Array.isArray(source);
+  return hasOnlyFields && !isPlain && !isInstance(source, Error);
 }
 
 function fill(composite: Composite, object: object, visit: (child: unknown) => Captured): void {

@@ -8,10 +8,9 @@ import type { HostMachine } from "../machine_types.ts";
 import { logCodec } from "../machine_codecs.ts";
 import { type MachineReplica, orThrow, type Replica, replicaOf } from "../replica.ts";
 import { type Capture, capture, matches } from "./capture.ts";
-import { type Difference, findDifference } from "./difference.ts";
+import { type Difference, findDifference, type SkipsInstances } from "./difference.ts";
 import { Environment, type Globals, type Setting } from "./environment.ts";
 import type { History } from "./history.ts";
-import { findRealDifference } from "./instances.ts";
 import { isReordered, readable } from "./snapshot_order.ts";
 
 /** What the test has asked to check. */
@@ -28,7 +27,7 @@ export interface Subject extends Given {
   readonly within: Globals["within"];
   /** Collects what the copies could not compare, in words. */
   readonly uncompared: Set<string>;
-  /** Collects the internal fields that have differed between equal instances. */
+  /** Collects the fields that have differed between instances, such as `Cart._total`, and that the check has skipped. */
   readonly ignoredFields: Set<string>;
 }
 
@@ -94,7 +93,9 @@ export class Copy {
   /** How a reply or a state of this copy differs from the reference's. The path begins with `root`. */
   compare(root: string, expected: Capture, actual: unknown): Difference | null {
     if (matches(expected.root, actual)) return null;
-    return differenceOf(this.#subject, root, expected, capture(actual), this.#isRestored);
+    // The codec decides whether the instances in a state are equal.
+    const skipsInstances = this.#isRestored || root === "state";
+    return differenceOf(this.#subject, root, expected, capture(actual), skipsInstances);
   }
 
   look(): Capture {
@@ -138,7 +139,7 @@ export class Copy {
     // Two times may have the same digits by chance, but a second restore would not bring back the first.
     const swapsParts = isReordered(again, snapshot) && equalBytes(this.#encodedAgain(again), snapshot);
     if (swapsParts) return this.#differenceBeyondOrder(snapshot, own);
-    const owner = seen.privateClass ?? seen.userClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
+    const owner = seen.userClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
     if (owner !== undefined) {
       this.#subject.uncompared.add(
         `any private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
@@ -176,17 +177,22 @@ export class Copy {
   }
 }
 
+/** Equal instances may differ in their fields, as two lists of Immutable.js do in their caches after a restore. */
 export function differenceOf(
   { ignoredFields }: Subject,
   root: string,
   expected: Capture,
   actual: Capture,
-  isRestored: boolean,
+  skipsInstances: boolean,
 ): Difference | null {
-  const onIgnoredField = (field: string): unknown => ignoredFields.add(field);
-  const difference = expected.mayHideData
-    ? findRealDifference(expected.root, actual.root, { isRestored, onIgnoredField })
-    : findDifference(expected.root, actual.root);
+  const skips: SkipsInstances = (one, other) => {
+    // An object that both copies have belongs to a library, as a locale with its caches does.
+    if (!skipsInstances) return one.source === other.source;
+    const field = findDifference(one, other)?.path.match(/^.[^.[]*/);
+    if (field) ignoredFields.add(one.kind + field[0]);
+    return true;
+  };
+  const difference = findDifference(expected.root, actual.root, expected.userClass === undefined ? undefined : skips);
   return difference && { ...difference, path: root + difference.path };
 }
 

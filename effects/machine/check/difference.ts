@@ -1,7 +1,7 @@
 // Finds where two captured values differ. The order of keys is ignored, also in a `Map` or a `Set`, and so is the sign of
 // zero. If either matters to a machine, a later reply or state shows it.
 import { groupBy } from "../../base/group_by.ts";
-import { type Captured, Composite, haveSameKeys } from "./capture.ts";
+import { type Captured, Composite, haveSameKeys, isOfUserClass } from "./capture.ts";
 
 export interface Difference {
   /** As a program would write it, such as `.users.get("ada")[2]`. */
@@ -14,25 +14,17 @@ export interface Difference {
 }
 
 /** The values that two objects have in the same place. */
-export interface Part {
+interface Pair {
   readonly expected: Captured;
   readonly actual: Captured;
-  readonly access: Composite["access"] | "member" | "items";
+  readonly access: Composite["access"] | "member";
   readonly key: unknown;
-}
-
-interface Pair extends Part {
   /** The pair of objects that have these values, or null for the root. */
   readonly parent: Pair | null;
 }
 
-/** Replaces the fields of some objects in a comparison. */
-export interface Lens {
-  /** What to compare of two objects, or null for their fields. */
-  partsOf(expected: Composite, actual: Composite): readonly Part[] | null;
-  /** A value that is the same for objects whose parts agree. It matches the members of two sets. */
-  summaryOf(value: Composite): Captured;
-}
+/** Decides whether a comparison skips the fields of two instances of one of the user's classes. */
+export type SkipsInstances = (expected: Composite, actual: Composite) => boolean;
 
 const MISSING = Symbol("missing");
 
@@ -43,9 +35,9 @@ const MAX_SHOWN_PARTS = 27;
 const MAX_SHOWN_STEPS = 20;
 
 /** Returns the difference with the shortest path, or null if the values are equal. */
-export function findDifference(expected: Captured, actual: Captured, lens?: Lens): Difference | null {
+export function findDifference(expected: Captured, actual: Captured, skips?: SkipsInstances): Difference | null {
   if (isSame(expected, actual)) return null;
-  const [first] = differingPairs(expected, actual, lens);
+  const [first] = differingPairs(expected, actual, skips);
   return first === undefined ? null : describe(first);
 }
 
@@ -57,11 +49,11 @@ export function findMissingField(expected: Captured, actual: Captured): string |
   return null;
 }
 
-function* differingPairs(expected: Captured, actual: Captured, lens?: Lens): Generator<Pair, void> {
+function* differingPairs(expected: Captured, actual: Captured, skips?: SkipsInstances): Generator<Pair, void> {
   const queue: Pair[] = [{ expected, actual, parent: null, access: "field", key: null }];
   const compared = new Map<Composite, Set<Composite>>();
   const hashes = new Map<Composite, number[]>();
-  const hash = (member: Captured): number => hashOf(member, HASH_DEPTH, hashes, lens);
+  const hash = (member: Captured): number => hashOf(member, HASH_DEPTH, hashes, skips !== undefined);
   for (const pair of queue) {
     const { actual, expected } = pair;
     const areObjects = expected instanceof Composite && actual instanceof Composite;
@@ -69,6 +61,7 @@ function* differingPairs(expected: Captured, actual: Captured, lens?: Lens): Gen
       yield pair;
       continue;
     }
+    if (isOfUserClass(expected) && skips?.(expected, actual)) continue;
     if (expected.isShared) {
       const partners = compared.get(expected) ?? new Set();
       if (partners.has(actual)) continue;
@@ -77,9 +70,7 @@ function* differingPairs(expected: Captured, actual: Captured, lens?: Lens): Gen
     const add = (access: Pair["access"], key: unknown, expected: Captured, actual: Captured): void => {
       if (!isSame(expected, actual)) queue.push({ expected, actual, parent: pair, access, key });
     };
-    const parts = lens?.partsOf(expected, actual) ?? null;
-    if (parts === null) pairValues(expected, actual, add);
-    else for (const part of parts) add(part.access, part.key, part.expected, part.actual);
+    pairValues(expected, actual, add);
     if (expected.members.length + actual.members.length > 0) pairMembers(expected, actual, hash, add);
   }
 }
@@ -120,20 +111,20 @@ function pairMembers(expected: Composite, actual: Composite, hash: (member: Capt
 }
 
 /** Equal values have equal hashes. It adds the hashes of the parts, so that their order does not matter. */
-function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>, lens?: Lens): number {
+function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>, skipsInstances: boolean): number {
   if (!(value instanceof Composite)) return hashOfText(String(value));
-  if (depth === 0) return 0;
+  if (depth === 0 || (skipsInstances && isOfUserClass(value))) return 0;
   const byDepth = known.get(value) ?? [];
   known.set(value, byDepth);
   if (byDepth[depth] !== undefined) return byDepth[depth];
-  const summary = lens === undefined ? value : lens.summaryOf(value);
-  if (summary !== value) return byDepth[depth] = hashOf(summary, depth - 1, known, lens);
   const { access, keys, members, text, values } = value;
   let sum = hashOfText(text);
   for (let i = 0; i < values.length; i++) {
-    sum += hashOfText(`${String(access === "index" ? i : keys[i])} ${hashOf(values[i], depth - 1, known, lens)}`);
+    sum += hashOfText(
+      `${String(access === "index" ? i : keys[i])} ${hashOf(values[i], depth - 1, known, skipsInstances)}`,
+    );
   }
-  for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known, lens)}`);
+  for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known, skipsInstances)}`);
   return byDepth[depth] = sum;
 }
 
@@ -176,8 +167,6 @@ function stepOf({ access, key }: Pair): string {
     case "get":
     case "has":
       return `.${access}(${show(key)})`;
-    case "items":
-      return "";
     case "member":
       return `[member ${key}]`;
   }

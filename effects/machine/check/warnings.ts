@@ -28,11 +28,11 @@ export function changesState(subject: Subject, { checkpoints }: Trace): boolean 
 function describeUncompared({ uncompared, view }: Subject, { checkpoints, replies }: Trace): string | null {
   const fields = new Set(uncompared);
   // No snapshot stands in for the private data of a reply or a view.
-  for (const { privateClass } of replies.values()) {
-    if (privateClass !== undefined) fields.add(`the private data of ${privateClass} in replies`);
+  for (const { userClass } of replies.values()) {
+    if (userClass !== undefined) fields.add(`any private data of ${userClass} in replies`);
   }
-  for (const { seen: { privateClass } } of view === undefined ? [] : checkpoints.values()) {
-    if (privateClass !== undefined) fields.add(`the private data of ${privateClass} in view(state)`);
+  for (const { seen: { userClass } } of view === undefined ? [] : checkpoints.values()) {
+    if (userClass !== undefined) fields.add(`any private data of ${userClass} in view(state)`);
   }
   if (fields.size === 0) return null;
   return `It could not compare ${[...fields].join("; ")}. Let replies and the option view return plain data.`;
@@ -40,8 +40,8 @@ function describeUncompared({ uncompared, view }: Subject, { checkpoints, replie
 
 function describeIgnoredFields({ ignoredFields }: Subject): string | null {
   if (ignoredFields.size === 0) return null;
-  return `It could not compare ${listInWords([...ignoredFields])} between instances that are otherwise equal. ` +
-    "That is harmless for a cache, but the stateCodec must restore any data. " +
+  return `It has found differences in ${listInWords([...ignoredFields])}, which no snapshot shows. ` +
+    "That is harmless for a cache or a layout, but the stateCodec must restore any data. " +
     "To avoid this warning, let replies and the option view return plain data.";
 }
 

@@ -7,7 +7,9 @@ import type { Given } from "../../machine/check/copy.ts";
 import type { History, LoggedCommand } from "../../machine/check/history.ts";
 import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../../machine/machine_types.ts";
 import { type Replica, replicaOf } from "../../machine/replica.ts";
-import { definedOptions, refuse } from "../../machine/validate.ts";
+import { MACHINE, requireMachine } from "../../machine/machine_option.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { FUNCTION } from "../../base/options/types.ts";
 import type { NodeHistory } from "../../runtime/history/node_history.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { committedHistories } from "./committed_histories.ts";
@@ -43,34 +45,26 @@ import { committedHistories } from "./committed_histories.ts";
  * that were compared with the result of commands.
  * @throws An error with the first faulty command, the difference and its likely cause. Also if there is no command.
  */
-export function checkMachine<
-  State,
-  Command,
-  Reply,
-  Decoded = Command,
-  Stored extends Pick<NodeHistory, "commands"> | undefined = undefined,
->(
+export function checkMachine<State, Command, Reply, Decoded = Command>(
   machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
-  // One signature, because a wrapper of the type `typeof checkMachine` could not call several.
-  // `Stored` allows a history without commands only where one is passed. Its constraint does not meet the condition below,
-  // so the options of such a wrapper, and any type derived from this parameter, have `commands` or `log`, as in 0.14.0.
   options:
     & (
       | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
+      // With `withTime`, the commands need not have the fields that it adds.
       | {
         readonly commands: Iterable<NotInferred<Proposed<Command, Decoded>>>;
         readonly log?: undefined;
         readonly withTime: unknown;
       }
-      | (Stored extends Pick<NodeHistory, "snapshot"> ?
-          & { readonly commands?: undefined; readonly log?: undefined }
-          & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
-        : { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined })
+      | (
+        & { readonly history: NodeHistory; readonly commands?: undefined; readonly log?: undefined }
+        & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
+      )
     )
     & {
       /** What `readHistory` returns. Any `commands` follow it, and get its last log time. Default: none. */
-      readonly history?: Stored | NodeHistory;
+      readonly history?: NodeHistory;
       /** The function that the node passes to `stateMachineOf`. Default: `apply` gets the decoded command. */
       readonly withTime?: (command: NotInferred<Decoded>, time: number) => NotInferred<Command>;
       /** The deployed machine, whose replies and states must not change. Default: none. */
@@ -84,10 +78,7 @@ export function checkMachine(
   options: object,
 ): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
   const machine = untyped as Given["machine"];
-  if (typeof machine?.apply !== "function") refuse("The machine", "an object with initial and apply", machine);
-  if (!("initial" in untyped) && "endsBatch" in untyped) {
-    throw new TypeError("Pass the machine with initial and apply, and not the result of stateMachineOf.");
-  }
+  requireMachine(machine);
   const { commands, history: stored, log, previous, view, withTime } = checkOptions(options);
   const replica = startReplica(machine);
   const histories = log === undefined
@@ -134,23 +125,22 @@ interface Options {
   readonly withTime?: (command: unknown, time: number) => unknown;
 }
 
+const OPTIONS: OptionTable<Options> = {
+  commands: { name: "an array or another iterable", is: (value) => typeof value !== "string" && isIterable(value) },
+  history: { name: "the result of readHistory", is: isHistory },
+  log: { name: "the text, the bytes or the lines of a message log", is: isIterable },
+  previous: MACHINE,
+  view: FUNCTION,
+  withTime: FUNCTION,
+};
+
 function checkOptions(given: Options): Options {
-  const options = definedOptions(given, ["commands", "history", "log", "previous", "view", "withTime"]);
-  const { commands, history, log, previous, view, withTime } = options;
+  if (isHistory(given?.log)) throw new TypeError("Pass the result of readHistory as the option history.");
+  const options = decodeOrThrow(given, OPTIONS);
+  const { commands, history, log, withTime } = options;
   if ((commands === undefined && history === undefined) === (log === undefined)) {
     throw new TypeError("Pass either the option commands or log. The option history may replace or precede commands.");
   }
-  if (commands !== undefined && (typeof commands === "string" || !isIterable(commands))) {
-    refuse("commands", "an array or another iterable", commands);
-  }
-  if (history !== undefined && !isHistory(history)) refuse("history", "the result of readHistory", history);
-  if (log !== undefined && isHistory(log)) throw new TypeError("Pass the result of readHistory as the option history.");
-  if (log !== undefined && !isIterable(log)) refuse("log", "the text, the bytes or the lines of a message log", log);
-  if (previous !== undefined && (typeof previous?.apply !== "function" || !("initial" in previous))) {
-    refuse("previous", "a machine with initial and apply", previous);
-  }
-  if (view !== undefined && typeof view !== "function") refuse("view", "a function", view);
-  if (withTime !== undefined && typeof withTime !== "function") refuse("withTime", "a function", withTime);
   if (withTime !== undefined && log !== undefined) {
     throw new TypeError("A message log has no log time. Pass withTime together with the option history or commands.");
   }

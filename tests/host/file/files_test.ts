@@ -85,9 +85,9 @@ test("wrong arguments are refused, and create no file", async () => {
     [`${directory}/lost`, { isNew: false }, "If its file is lost, it needs a new id"],
     [`${directory}/absent/node`, { isNew: true }, "Create it first"],
     [`${directory}/node`, undefined, "The options must be an object"],
-    [`${directory}/node`, { isNew: "false" }, "isNew must be true at a node's first start"],
-    [`${directory}/node`, { isNew: true, lock: false }, 'Unknown option "lock"'],
-    ["", { isNew: true }, "The path must be"],
+    [`${directory}/node`, { isNew: "false" }, "`isNew` must be true at a node's first start"],
+    [`${directory}/node`, { isNew: true, lock: false }, "Unknown option `lock`"],
+    ["", { isNew: true }, "`path` must be"],
   ];
   for (const [path, options, message] of refusals) {
     await assertRejects(() => openFileStorage(path as string, options as { isNew: boolean }), Error, message);

@@ -169,10 +169,10 @@ Deno.test("startNode names the remedy for an unwrapped machine, and skips no ent
 
 Deno.test("stateMachineOf refuses what it cannot run", () => {
   const refusals: readonly (readonly [unknown, object, string])[] = [
-    [stateMachineOf(LIST), {}, "an object with initial and apply"],
-    [LIST, { due: () => 0 }, 'Unknown option "due"'],
-    [LIST, { query: "all" }, "query must be a function"],
-    [LIST, { withTime: true }, "withTime must be a function"],
+    [stateMachineOf(LIST), {}, "not the result of stateMachineOf"],
+    [LIST, { due: () => 0 }, "Unknown option `due`"],
+    [LIST, { query: "all" }, "`query` must be a function"],
+    [LIST, { withTime: true }, "`withTime` must be a function"],
     [{ ...LIST, initial: new Map() }, {}, "give the machine a stateCodec"],
     [{ ...LIST, stateCodec: { encode: String, decode: E.right } }, {}, "must return a Uint8Array"],
   ];

@@ -117,13 +117,13 @@ Deno.test("checkMachine refuses a call that would check nothing", () => {
     [machine, { commands: [] }, "at least one command"],
     [machine, {}, "either the option commands or log"],
     [machine, { commands, log: "" }, "either the option commands or log"],
-    [machine, { command: commands }, 'Unknown option "command"'],
+    [machine, { command: commands }, "Unknown option `command`"],
     [machine, undefined, "The options must be an object"],
-    [machine, { commands: "put" }, "commands must be an array"],
+    [machine, { commands: "put" }, "`commands` must be an array"],
     [machine, { log: Promise.resolve("") }, "Await it first"],
-    [machine, { commands, view: "sum" }, "view must be a function"],
+    [machine, { commands, view: "sum" }, "`view` must be a function"],
     [machine, { commands: [1, new Date(0)] }, "A host would refuse commands[1]: JSON cannot hold an instance of Date"],
-    [undefined, { commands }, "The machine must be an object"],
+    [undefined, { commands }, "`machine` must be an object"],
   ];
   for (const [given, options, message] of refusals) {
     assertThrows(() => checkMachine(given as Machine, options as { commands: [] }), Error, message);

@@ -185,13 +185,13 @@ Deno.test("checkMachine refuses a history that it cannot use", () => {
   const refusals: readonly (readonly [object, string])[] = [
     [{ history: historyOf(0) }, "The history has no command"],
     [{ history: Promise.resolve(history) }, "Await it first"],
-    [{ history: "data/1" }, "history must be the result of readHistory"],
-    [{ history: JSON.parse(JSON.stringify(history)) }, "history must be the result of readHistory"],
+    [{ history: "data/1" }, "`history` must be the result of readHistory"],
+    [{ history: JSON.parse(JSON.stringify(history)) }, "`history` must be the result of readHistory"],
     [{ log: history }, "as the option history"],
     [{ history, log: "" }, "either the option commands or log"],
     [{ log: "", withTime }, "has no log time"],
-    [{ history, withTime: 5 }, "withTime must be a function"],
-    [{ history, previous: { apply: numbers.apply } }, "previous must be a machine"],
+    [{ history, withTime: 5 }, "`withTime` must be a function"],
+    [{ history, previous: { apply: numbers.apply } }, "`previous` must be an object with initial"],
   ];
   for (const [options, message] of refusals) {
     assertThrows(() => checkMachine(numbers, options as { history: NodeHistory }), TypeError, message);

@@ -15,7 +15,7 @@ for (const [name, [create, verdict]] of Object.entries(VERDICTS)) {
   });
 }
 
-Deno.test("checkMachine does not call a method that may have effects", () => {
+Deno.test("checkMachine calls no method or getter of an instance", () => {
   let calls = 0;
   class Ledger {
     _version = 0;
@@ -26,9 +26,14 @@ Deno.test("checkMachine does not call a method that may have effects", () => {
     deleteExport() {
       calls++;
     }
-    // As after a decorator, which forwards parameters that it does not declare.
-    getExport() {
-      calls += 1 + arguments.length;
+    get total() {
+      return calls++;
+    }
+    equals() {
+      return ++calls > 0;
+    }
+    *[Symbol.iterator]() {
+      yield calls++;
     }
   }
   const machine = inPlace(

@@ -1,4 +1,4 @@
-// Machines on real libraries and on classes that define their equality, with the verdict that each must get.
+// Machines on real libraries and on classes, with the verdict that each must get.
 // deno-lint-ignore-file no-explicit-any
 import * as cbor from "cbor2";
 import Denque from "denque";
@@ -10,7 +10,8 @@ import rfdc from "rfdc";
 import { type Command, inPlace, jsonOf, type Machine, storing } from "./machines.ts";
 
 const PASSES = /^passes$/;
-const EXCUSES = /^warns.*could not compare \w+\._\w+.* between instances/;
+const EXCUSES = /^warns.*differences in \w+\.\w+.*, which no snapshot shows/;
+const REORDERS = /^warns.*could not compare .*the order within a snapshot/;
 const LOSES = /^fails.*a snapshot loses/;
 const CBOR = {
   encode: (value: any) => cbor.encode(value),
@@ -60,9 +61,6 @@ class Offset {
   toJSON() {
     return this.slots.slice(this.head);
   }
-  equals(other: Offset) {
-    return JSON.stringify(this) === JSON.stringify(other);
-  }
 }
 
 class Shown {
@@ -71,73 +69,6 @@ class Shown {
   }
   toJSON() {
     return this.id;
-  }
-}
-
-class Entity extends Shown {
-  equals(other: Entity) {
-    return this.id === other.id;
-  }
-}
-
-class Account extends Entity {
-  declare _debt?: number;
-  declare text?: string;
-  owes() {
-    return this._debt;
-  }
-  label() {
-    return this.text ??= `account ${this.id}`;
-  }
-  get balance() {
-    return Object(this)._balance;
-  }
-}
-
-/** Its comments, such as one on this.#secret, and its other methods must not change a verdict. */
-class Commented extends Entity {
-  declare _debt?: number;
-  declare _label?: string;
-  declare text?: string;
-  owes() {
-    // Not this.#debt, which toJSON could not omit by mistake.
-    return this._debt;
-  }
-  label() {
-    return this._label ?? `account ${this.id}`;
-  }
-  title() {
-    /* Computed once. */ if (typeof this.text === "undefined") this.text = this.id;
-    return this.text;
-  }
-  close() {
-    console.warn("close is deprecated");
-    this.id = "closed";
-  }
-  async save() {
-    return await Promise.resolve(this.id);
-  }
-}
-
-/** Its caches are filled in the ways that people write them. */
-class Caching extends Shown {
-  declare letters?: string[];
-  declare size?: number;
-  declare csv?: string;
-  sorted() {
-    if (!this.letters) this.letters = [...this.id];
-    return this.letters.slice();
-  }
-  length() {
-    if (this.id === "") return 0;
-    return this.size ??= this.id.length;
-  }
-  quoted() {
-    if (!this.csv) {
-      const escaped = this.id.replace(/"/g, '""').replace(/https?:\/\//, "");
-      this.csv = `"${escaped}"`;
-    }
-    return this.csv;
   }
 }
 
@@ -214,15 +145,15 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
   ],
   "an Immutable.Set of plain objects that is restored in reverse": [
     () => collection((rows) => Immutable.Set(rows.reverse()), (set, { n }) => set.add({ n })),
-    EXCUSES,
+    REORDERS,
   ],
   "an Immutable.Map that is restored in reverse": [
     () => collection((rows) => Immutable.Map(rows.reverse()), table),
-    EXCUSES,
+    REORDERS,
   ],
   "an Immutable.OrderedSet that is restored in reverse": [
     () => collection((rows) => Immutable.OrderedSet(rows.reverse()), (set, { n }) => set.add({ n })),
-    LOSES,
+    REORDERS,
   ],
   "an Immutable.List that is restored in reverse": [
     () => collection((jobs) => Immutable.List(jobs).reverse(), queue),
@@ -230,22 +161,22 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
   ],
   "an Immutable.OrderedMap that is restored in reverse": [
     () => collection((rows) => Immutable.OrderedMap(rows.reverse()), table),
-    LOSES,
+    REORDERS,
   ],
   "an Immutable.List whose dates become strings": [
     () => collection(Immutable.List, (list, { n }) => list.push(new Date(n))),
-    LOSES,
+    EXCUSES,
   ],
   "an Immutable.Map of random numbers": [
     () => collection(Immutable.Map, (map, { key }) => map.set(key, Math.random())),
-    /^fails.*state\.get\("k\d"\).*Math\.random/,
+    /^fails.*snapshot\[0\].*Math\.random/,
   ],
   "a denque": [() => collection((jobs) => new Denque(jobs), mutableQueue), EXCUSES],
   "a denque that loses an item": [() => collection((jobs) => new Denque(jobs.slice(0, 3)), mutableQueue), LOSES],
   "moments": [() => values(({ n }) => moment.utc(0).add(n, "days"), (at) => at, (text) => moment.utc(text)), EXCUSES],
   "moments that lose their offset": [
     () => values(({ n }) => moment(n).utcOffset(60), (at) => at, (text) => moment.utc(text)),
-    LOSES,
+    /^warns.*Moment\._/,
   ],
   "moments of the present": [() => values(() => moment(), Number, (ms) => moment(ms)), /^fails.*reads the clock/],
   "Immer": [
@@ -258,49 +189,29 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     () => cloning(({ n }) => new Date(n > 90 && +new Date() > YEAR_2090 ? 0 : 1_000)),
     /^fails.*reads the clock with new Date\(\)/,
   ],
-  "a mutable class with equals": [
+  "a mutable class whose layout depends on its history": [
     () => inPlace(new Offset([]), queue, jsonOf(undefined, (jobs) => new Offset(jobs))),
-    PASSES,
-  ],
-  "a lost field that toJSON omits": [() => byId(Shown, (balance) => ({ balance })), LOSES],
-  "a lost field that equals ignores": [() => byId(Entity, (balance) => ({ balance })), LOSES],
-  "a lost internal field that a getter shows": [() => byId(Account, (_balance) => ({ _balance })), LOSES],
-  "a lost internal field that nothing shows": [() => byId(Shown, (_cache) => ({ _cache })), /^warns.*Shown\._cache/],
-  "a lost internal field that a method returns": [() => byId(Account, (_debt) => ({ _debt })), LOSES],
-  "a lost internal field of an iterable": [() => cart(() => null), /^warns.*Cart\._discount/],
-  "a lost internal field of an iterable that a later reply shows": [() => cart((one) => one.total()), LOSES],
-  "a lost internal field that a method with a comment returns": [() => byId(Commented, (_debt) => ({ _debt })), LOSES],
-  "an internal cache that a method prefers to its computation": [
-    () => byId(Commented, (_, key) => ({ _label: `account ${key}` })),
     EXCUSES,
   ],
-  "a lazy cache whose method has a comment": [() => byId(Commented, (_, key) => ({ text: key })), PASSES],
-  "a reply whose comment only mentions a private field": [
-    () => inPlace({ n: 0 }, (state, { key }) => (state.n++, new Commented(key))),
-    PASSES,
-  ],
+  "a lost field that toJSON omits": [() => byId(Shown, (balance) => ({ balance })), /^warns.*Shown\.balance/],
+  "a lost internal field that nothing shows": [() => byId(Shown, (_cache) => ({ _cache })), /^warns.*Shown\._cache/],
+  "a lost internal field of an iterable": [() => cart(() => null), /^warns.*Cart\._discount/],
+  "a lost internal field of an iterable that a later reply shows": [() => cart((one) => one.total()), LOSES],
   "a reply with a public and a private field": [
     () => inPlace({ n: 0 }, (state, { n }) => (state.n++, new Receipt(n))),
     /^warns.*private data of Receipt in replies/,
   ],
+  "a reply with the time in a public field": [() => inPlace({}, () => new Shown(`${Date.now()}`)), /^fails.*the clock/],
   "a decode that swaps two private fields": [() => purse(({ credit, debit }) => new Purse(debit, credit)), LOSES],
   "a decode that keeps two private fields": [() => purse(({ credit, debit }) => new Purse(credit, debit)), PASSES],
   "a decode that swaps two private fields of a tuple": [
     () => purse(([credit, debit]) => new Purse(debit, credit), (one) => Object.values(one.toJSON())),
     LOSES,
   ],
-  "a lazy cache": [() => byId(Account, (_, key) => ({ text: `account ${key}` })), PASSES],
-  "a lazy cache whose method returns a copy": [() => byId(Caching, (_, key) => ({ letters: [...key] })), PASSES],
-  "a lazy cache whose method first reads another field": [
-    () => byId(Caching, (_, key) => ({ size: key.length })),
-    PASSES,
+  "a random internal field": [
+    () => byId(Shown, () => ({ _token: Math.random() })),
+    /^fails.*reply\._token.*Math\.random/,
   ],
-  "a lazy cache whose method has a regular expression": [
-    () => byId(Caching, (_, key) => ({ csv: `"${key}"` })),
-    PASSES,
-  ],
-  "a stale cache": [() => byId(Account, () => ({ text: "stale" })), LOSES],
-  "a random internal field": [() => byId(Entity, () => ({ _token: Math.random() })), /^fails.*Math\.random/],
   "a decode that drops expired values": [
     () => values(() => YEAR_2090, Number, (at) => at > Date.now() ? at : undefined),
     /^fails.*stateCodec reads the clock with Date\.now/,

@@ -1,5 +1,4 @@
-// The signatures of `stateMachineOf` and `checkMachine`. These functions are only compiled. All but the last two also
-// compile with 0.14.0.
+// The signatures of `stateMachineOf` and `checkMachine`. These functions are only compiled.
 import { flow, pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import type { HostMachine } from "../../../effects/host/mod.ts";
@@ -145,10 +144,6 @@ export function checks<S, C, R>(machine: HostMachine<S, C, R>, commands: C[], lo
   checkMachine(machine, options);
   checkMachine(machine, { log });
   return checkMachine(machine, { commands }).state;
-}
-
-export function narrows(options: Parameters<typeof checkMachine<number, Add, string>>[1]): unknown {
-  return options.log === undefined ? [...options.commands] : options.log;
 }
 
 const Order = t.union([t.type({ type: t.literal("open") }), t.type({ type: t.literal("hold"), seconds: t.number })]);
