@@ -18,7 +18,7 @@ const PARTIAL_ENTRIES = {
   host: ["./host"],
   file: ["./host/file"],
   worker: ["./kv/worker"],
-  portable: ["./history", "./invariants", "./log", "./recording", "./testing"], // they need no `node:` module
+  portable: ["./invariants", "./log", "./recording", "./testing"], // they need no `node:` module
   tools: ["./debugger", "./explore"],
 };
 

@@ -25,13 +25,12 @@ export {
   type RespServerOptions,
 } from "./redis/mod.ts";
 export type { ServerCertificate } from "../runtime/http/server_certificate.ts";
-export * from "./machine/command.ts";
-export { kvCommandCodec, kvReplyCodec, MAX_COMMAND_LENGTH } from "./machine/command_codec.ts";
+export type * from "./machine/command.ts";
 export { type MemoryStore, memoryStore, type MemoryStoreOptions } from "./store/memory_store.ts";
-export * from "./machine/query.ts";
-export * from "./store/pair.ts";
+export type * from "./machine/query.ts";
+export type * from "./store/pair.ts";
 export { kvStateMachine } from "./machine/kv_state_machine.ts";
-export { type KvStore, MAX_SCAN_BYTES, StoreFailure, type ValueLengths } from "./store/store.ts";
+export { type KvStore, StoreFailure, type ValueLengths } from "./store/store.ts";
 export { type SqliteStore, sqliteStore, type SqliteStoreOptions } from "./store/sqlite_store.ts";
 export type { Call, CallLimits, DiskAllowance, WatchedKey } from "./engine/call.ts";
 export type {

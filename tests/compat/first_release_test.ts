@@ -5,8 +5,8 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
+import { COLUMN_FAMILIES } from "../../effects/kv/store/pair.ts";
 import {
-  COLUMN_FAMILIES,
   type ColumnFamily,
   type KvAnswer,
   type KvCommand,

@@ -1,8 +1,5 @@
 // Follows the container guide with real processes, TLS and load.
-import { assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
-import { pathToFileURL } from "node:url";
-import { git, RELEASES } from "../compat/releases.ts";
-import { run } from "../examples/programs.ts";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { landingTest, runsReleaseTests } from "../support/tiers.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runProcess } from "../support/process.ts";
@@ -109,39 +106,6 @@ Deno.test("scaling up and then down to 3 loses nothing", inFullRun, async () => 
   console.log(`Scaling from ${replicas} to 3 took ${Date.now() - began} ms.`);
   await platform.finish();
 });
-
-Deno.test(
-  "deploys replace processes of 0.5.0, and then hardly pause the job",
-  inFullRun,
-  async () => {
-    await using platform = new Platform();
-    const { directory } = platform;
-    assertEquals(
-      git("archive", `--output=${directory}/old.tar`, RELEASES["0.5.0"].commit, "core", "effects", "mod.ts"),
-      "",
-    );
-    await run("tar", ["-xf", `${directory}/old.tar`, "-C", directory]);
-    const removal = `import { removeStoppedOldVoters } from "${pathToFileURL(`${APP}/first_deploy.ts`)}";
-    removeStoppedOldVoters(store, 3);`;
-    await platform.create(platform.image((source) => source.replace("ephemeralMember: true,", ""), directory));
-    await platform.deploy(platform.image((source) => source.replace("const server", `${removal}\n$&`)));
-    const starts: number[] = [];
-    for (let i = 0; i < Number(Deno.env.get("DEPLOYS") ?? 1); i++) {
-      starts.push(Date.now());
-      await platform.deploy(CURRENT);
-    }
-    await platform.finish();
-    const gaps = platform.ticks.slice(1).map(({ at }, i) => ({ at, ms: at - platform.ticks[i].at }));
-    const pauses = starts.map((from, i) =>
-      Math.max(...gaps.filter(({ at }) => at >= from && at < (starts[i + 1] ?? Infinity)).map(({ ms }) => ms))
-    );
-    console.log(
-      `${platform.visits.length} visits. The longest time between two ticks of each deploy, in ms: ${pauses}`,
-    );
-    // This allows for a busy machine. The simulation of deploys has the strict limit.
-    assertLess(Math.max(...pauses), 5_000);
-  },
-);
 
 /** Runs the Compose script with a stand-in for `docker`, whose `up` exits with `upCode`. Returns what it was asked. */
 async function rollOut(upCode: number, inspect = "echo healthy"): Promise<{ code: number; calls: string[] }> {

@@ -16,4 +16,9 @@
 export { type Check, Violation } from "../../replay/checks/check.ts";
 export type { ClusterEvent } from "../../replay/cluster/history.ts";
 export type { InitialDisk, Packet, TestClusterOptions } from "../../replay/cluster/state.ts";
-export { ClusterViolation, createCluster, type MessageFilter, TestCluster } from "../../replay/cluster/test_cluster.ts";
+export {
+  ClusterViolation,
+  createCluster,
+  type MessageFilter,
+  type TestCluster,
+} from "../../replay/cluster/test_cluster.ts";

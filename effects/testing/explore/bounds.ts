@@ -86,7 +86,11 @@ export function hasDisconnects({ disconnects }: Limits & Disconnects): boolean {
   return disconnects === "seen" || disconnects === "unseen";
 }
 
-/** The bounds that count down as events occur. */
+/**
+ * The bounds that count down as events occur.
+ *
+ * @ignore
+ */
 export const BUDGETS = [
   "timeouts",
   "proposals",

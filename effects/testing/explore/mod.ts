@@ -2,14 +2,14 @@
  * A model checker that visits every reachable state of a small cluster, using the production reducer.
  *
  * {@linkcode explore} searches within the given {@linkcode Bounds}, and reports a {@linkcode Counterexample} if an
- * invariant is violated. In a test, use {@linkcode assertExplored}. {@linkcode PRESETS} has ready-made bounds.
+ * invariant is violated. In a test, use {@linkcode assertExplored}.
  *
  * The number of states grows exponentially with the bounds, so use `/sim` for long runs and large clusters.
  *
  * @module
  */
 export { assertExplored, type Demands, ExplorationFailure, explore, recordTrace } from "./explore.ts";
-export { type Bounds, type Budget, BUDGETS, type Limits, limitsOf } from "./bounds.ts";
+export type { Bounds, Budget, Limits } from "./bounds.ts";
 export type {
   Counterexample,
   Exploration,
@@ -22,6 +22,5 @@ export type {
 export type { CommittedEntry, Ghost } from "./ghost.ts";
 export type { Goal } from "./goals.ts";
 export type { DurableState, Host, Machine, Work } from "../../host/pure_host.ts";
-export { type Preset, PRESETS } from "./presets.ts";
 export type { Reducer } from "./host_outcome.ts";
 export type { WorldView } from "./view.ts";

@@ -30,13 +30,7 @@
  *
  * @module
  */
-import type { MachineContext } from "./app.ts";
-import type { RunOutcome } from "./observe/outcome.ts";
-import type { ObservedAnswer, OperationInfo, ReceivedReply, WriteMode } from "../history/client_operation.ts";
-
 export type { App, MachineContext } from "./app.ts";
-export { type Judgement, JUDGEMENTS } from "./checks/guarantees.ts";
-export { kvHistory, withoutCounters } from "./clients/kv_history.ts";
 export type {
   ClientOperation,
   ObservedAnswer,
@@ -46,24 +40,19 @@ export type {
   Write,
   WriteMode,
 } from "../history/client_operation.ts";
-export { toPorcupine } from "./clients/porcupine.ts";
-export { type ClientWorkload, clientWorkload } from "./clients/workload.ts";
-export { missingPairs, unexpectedPairs, whyRare, whyUnreachable } from "./observe/coverage.ts";
-export { CALM, type ClusterFault, type ClusterFaults, type FaultName, type Faults } from "../trials/faults.ts";
+export type { ClusterFaults, FaultName, Faults } from "../trials/faults.ts";
 export { FuzzFailure } from "../fuzz/failure.ts";
 export { fuzzRaft } from "../fuzz/fuzz_raft.ts";
 export type { RaftHost } from "../fuzz/host.ts";
-export { type KvApp, kvApp, type KvAppOptions } from "./kv_app.ts";
-export { makePlan, type PlanOptions } from "./plan/make_plan.ts";
+export type { PlanOptions } from "./plan/make_plan.ts";
 export type { Failure, Pair, RunOutcome, Tally } from "./observe/outcome.ts";
 export type { PlannedEvent, Target } from "../trials/events.ts";
 export type { Plan } from "./plan/plan.ts";
-export { PROFILE_NAMES, type ProfileName, PROFILES } from "./plan/profiles.ts";
+export type { ProfileName } from "./plan/profiles.ts";
 export { rerun } from "../rerun/rerun.ts";
 export type { GiveInput, StartHost, Surroundings } from "../rerun/surroundings.ts";
 export { runPlan } from "./run_plan.ts";
 export type { SeedRange, Seeds } from "./plan/seeds.ts";
-export { type Fails, type ShrinkBudget, shrinkPlan, type Shrunk } from "./plan/shrink.ts";
 export { simulate, type SimulateOptions, SimulationFailure } from "./simulate.ts";
 export {
   type JobRelease,
@@ -73,20 +62,4 @@ export {
   type StoreRelease,
   type TimedReleaseOptions,
 } from "./simulate_releases.ts";
-export { smallestPlan } from "./investigate_failure.ts";
-export { describePlan, type FailedRun, type Smallest, tellFailure } from "./observe/describe.ts";
-export { addTallies, emptyTally } from "./observe/tally.ts";
 export type { RunHooks, SimHost, SimWorld, Workload, WorkloadMaker } from "./workload.ts";
-
-/** @deprecated Use {@linkcode MachineContext}. */
-export interface Machinery extends MachineContext {}
-/** @deprecated Use {@linkcode RunOutcome}. */
-export interface Outcome extends RunOutcome {}
-/** @deprecated Use {@linkcode OperationInfo}. */
-export interface Asked extends OperationInfo {}
-/** @deprecated Use {@linkcode WriteMode}. */
-export type Manner = WriteMode;
-/** @deprecated Use {@linkcode ObservedAnswer}. */
-export interface Seen<Answer> extends ObservedAnswer<Answer> {}
-/** @deprecated Use {@linkcode ReceivedReply}. */
-export interface Told<Reply> extends ReceivedReply<Reply> {}

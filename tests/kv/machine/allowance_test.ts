@@ -2,7 +2,8 @@
 import { assertEquals, assertGreater, assertLessOrEqual, assertMatch } from "@std/assert";
 import { DATA_COMMANDS } from "../../../effects/kv/commands/mod.ts";
 import type { Call, DiskAllowance } from "../../../effects/kv/engine/call.ts";
-import { kvCommandCodec, kvStateMachine, memoryStore, type RespReply } from "../../../effects/kv/mod.ts";
+import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
+import { kvStateMachine, memoryStore, type RespReply } from "../../../effects/kv/mod.ts";
 import { STORED_FAMILIES } from "../../../effects/kv/store/pair.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { bytes } from "../../support/bytes.ts";

@@ -2,7 +2,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
 import { bytes } from "../../support/bytes.ts";
-import { COLUMN_FAMILIES, type KvCommand, type KvReply } from "../../../effects/kv/mod.ts";
+import { COLUMN_FAMILIES } from "../../../effects/kv/store/pair.ts";
+import type { KvCommand, KvReply } from "../../../effects/kv/mod.ts";
 import type { Executed, Lifetime, Transaction, TransactionStep } from "../../../effects/kv/machine/command.ts";
 
 const characters = (bytes: Bytes): string => new TextDecoder("latin1").decode(bytes);

@@ -2,14 +2,8 @@
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
-import {
-  COLUMN_FAMILIES,
-  type ColumnFamily,
-  type KvAnswer,
-  type KvCommand,
-  type KvQuery,
-  type KvReply,
-} from "../../../effects/kv/mod.ts";
+import { COLUMN_FAMILIES } from "../../../effects/kv/store/pair.ts";
+import type { ColumnFamily, KvAnswer, KvCommand, KvQuery, KvReply } from "../../../effects/kv/mod.ts";
 import type { Expectation, Expire, Lifetime, TransactionStep } from "../../../effects/kv/machine/command.ts";
 import type { StateMachine, SystemRecord } from "../../../effects/machine/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";

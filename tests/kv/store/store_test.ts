@@ -3,7 +3,8 @@ import { assert, assertEquals, assertGreater, assertRejects, equal } from "@std/
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/mod.ts";
-import { COLUMN_FAMILIES, type KvCommand, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";
+import { COLUMN_FAMILIES } from "../../../effects/kv/store/pair.ts";
+import { type KvCommand, kvStateMachine, type KvStore, memoryStore } from "../../../effects/kv/mod.ts";
 import { bytes } from "../../support/bytes.ts";
 import { Model } from "../machine/model.ts";
 import {

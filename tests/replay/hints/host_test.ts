@@ -6,7 +6,10 @@ import { type Breach, BREACHES } from "../../../effects/replay/message_log/fold/
 import { checkLog, type LogReport, type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { fuzzRaft } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
-import { clientWorkload, kvApp, makePlan, PROFILES } from "../../../effects/testing/sim/mod.ts";
+import { clientWorkload } from "../../../effects/testing/sim/clients/workload.ts";
+import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
+import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
+import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";

@@ -3,11 +3,11 @@ import {
   assertExplored,
   type Bounds,
   type Budget,
-  BUDGETS,
   ExplorationFailure,
   explore,
   type ExploreProgress,
 } from "../../../effects/testing/explore/mod.ts";
+import { BUDGETS } from "../../../effects/testing/explore/bounds.ts";
 import { Fingerprints, PairTable, UNKNOWN } from "../../../effects/testing/explore/tables.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 

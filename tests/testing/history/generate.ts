@@ -1,5 +1,5 @@
 // Generates linearizable histories by executing each operation between its call and its return.
-import type { Operation, OperationName } from "../../../effects/testing/history/mod.ts";
+import type { Operation, OperationName } from "../../../effects/testing/history/operation.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
 import { Store } from "./store.ts";
 

@@ -2,14 +2,10 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
-import {
-  decodeHistory,
-  encodeHistory,
-  HistoryRecorder,
-  isDone,
-  isOpen,
-  type Operation,
-} from "../../../effects/testing/history/mod.ts";
+import { decodeHistory } from "./decode.ts";
+import { encodeHistory } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "../../tools/trials/history_recorder.ts";
+import { isDone, isOpen, type Operation } from "../../../effects/testing/history/operation.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { left, right } from "../../support/either.ts";
 import { ALL, generate } from "./generate.ts";

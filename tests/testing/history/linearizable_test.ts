@@ -4,11 +4,9 @@ import fc from "fast-check";
 import {
   checkLinearizable,
   type NotLinearizable,
-  type Operation,
-  OPERATION_NAMES,
-  type OperationName,
   type Verdict,
-} from "../../../effects/testing/history/mod.ts";
+} from "../../../effects/testing/history/linearizable.ts";
+import { type Operation, OPERATION_NAMES, type OperationName } from "../../../effects/testing/history/operation.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ALL, below, generate, type Shape } from "./generate.ts";
 import { canBeOrdered } from "./oracle.ts";

@@ -1,5 +1,5 @@
 // Linearizability by its definition: tries every order. For small histories only.
-import type { Operation } from "../../../effects/testing/history/mod.ts";
+import type { Operation } from "../../../effects/testing/history/operation.ts";
 import { Store } from "./store.ts";
 
 /** Whether `operations`, on any keys, have a linearization. */

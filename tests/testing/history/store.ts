@@ -1,5 +1,5 @@
 // A sequential store, implemented independently of the checker's model.
-import type { OperationRequest } from "../../../effects/testing/history/mod.ts";
+import type { OperationRequest } from "../../../effects/testing/history/operation.ts";
 
 export class Store {
   readonly #values: Map<string, string>;

@@ -3,12 +3,14 @@ import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/
 import { explore } from "../../../effects/testing/explore/mod.ts";
 import * as invariants from "../../../effects/testing/invariants/mod.ts";
 import * as wholeLogs from "../../../effects/replay/checks/invariants/whole_logs.ts";
-import { CALM, JUDGEMENTS, PROFILES } from "../../../effects/testing/sim/mod.ts";
+import { CALM } from "../../../effects/testing/trials/faults.ts";
+import { JUDGEMENTS } from "../../../effects/testing/sim/checks/guarantees.ts";
+import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import { counter } from "../../examples/counter.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import * as disks from "../../core/properties/checks/disks.ts";
-import { allChecks } from "../../core/properties/checks/mod.ts";
 import * as stateMachines from "../../core/properties/checks/state_machines.ts";
+import { allChecks } from "../../core/properties/checks/mod.ts";
 import { PROGRESS } from "../../core/properties/progress.ts";
 
 const test = testsThatNeed("read");

@@ -1,15 +1,11 @@
 // The lasting phase: its options, its scenarios, and that it can fail. The mutants show which bugs it finds.
 import { assert, assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import { describeScenario, type Scenario, scenarioOf } from "../../../effects/testing/sim/lasting/scenario.ts";
-import {
-  type App,
-  CALM,
-  describePlan,
-  kvApp,
-  makePlan,
-  type Plan,
-  simulate,
-} from "../../../effects/testing/sim/mod.ts";
+import { type App, type Plan, simulate } from "../../../effects/testing/sim/mod.ts";
+import { CALM } from "../../../effects/testing/trials/faults.ts";
+import { describePlan } from "../../../effects/testing/sim/observe/describe.ts";
+import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
+import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { counterApp } from "./setup.ts";
 import { runPlan } from "./strict_changes.ts";

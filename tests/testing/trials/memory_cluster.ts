@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { OwnedCluster } from "../../tools/commands/torture.ts";
 import type { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
-import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/mod.ts";
+import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
 import type { Connection } from "../../tools/trials/cluster.ts";
 import { Links } from "../../../effects/testing/trials/links.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";

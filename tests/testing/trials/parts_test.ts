@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
 import type { TortureOptions } from "../../tools/commands/options.ts";
 import { orThrow } from "../../../effects/base/problem.ts";
-import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";
+import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/operation.ts";
 import {
   outcomeOf,
   type Reply,

@@ -6,7 +6,7 @@ import { wait } from "../../../effects/base/clock/clock.ts";
 import type { MemberStatus } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { Problem } from "../../../effects/base/problem.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
-import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "../trials/history_recorder.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import type { LinkFault } from "../../../effects/testing/trials/links.ts";

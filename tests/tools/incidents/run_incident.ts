@@ -2,7 +2,7 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { attempt, type Problem } from "../../../effects/base/problem.ts";
-import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "../trials/history_recorder.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
 import { toolCommand } from "../tool_command.ts";
 import { randomStream } from "../../../effects/testing/trials/random_stream.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { systemRandom } from "../../../effects/base/random/random.ts";
-import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "./history_recorder.ts";
 import { startAll, type TrialCluster } from "./cluster.ts";
 import { KvClient } from "./kv_client.ts";
 

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
-import type { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import type { HistoryRecorder } from "./history_recorder.ts";
 import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
 import { Client, type Endpoint, type RequestSource } from "../../../effects/testing/trials/client.ts";
 import type { Connection, TrialCluster } from "./cluster.ts";

@@ -6,7 +6,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import { groupBy } from "../../../effects/base/group_by.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
-import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "./history_recorder.ts";
 import { checkLinearizable, type Verdict } from "../../../effects/testing/history/linearizable.ts";
 import type { Operation } from "../../../effects/testing/history/operation.ts";
 import type { TrialCluster } from "./cluster.ts";

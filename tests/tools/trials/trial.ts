@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../../effects/base/group_by.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import { HistoryRecorder } from "../../../effects/testing/history/history.ts";
+import { HistoryRecorder } from "./history_recorder.ts";
 import type { Verdict } from "../../../effects/testing/history/linearizable.ts";
 import type { Operation } from "../../../effects/testing/history/operation.ts";
 import { KvClient } from "./kv_client.ts";

@@ -1,7 +1,7 @@
 // Converting, checking and exporting the histories of simulated RaftKV clients.
 import { assert, assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { decodeHistory } from "../../../../effects/testing/history/history.ts";
+import { decodeHistory } from "../../history/decode.ts";
 import type { Operation } from "../../../../effects/testing/history/operation.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../../effects/kv/mod.ts";
 import { commandOf, kvHistory, queryOf, withoutCounters } from "../../../../effects/testing/sim/clients/kv_history.ts";

@@ -1,7 +1,7 @@
 /** The options, output and exit codes of `simulate`. */
 import { assert, assertEquals, assertGreater, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../../effects/cli.ts";
-import { decodeHistory } from "../../../../effects/testing/history/mod.ts";
+import { decodeHistory } from "../../history/decode.ts";
 import { simulate } from "../../../../effects/cli/testing/simulate.ts";
 import { exitCode } from "../../../../effects/cli/exit_code.ts";
 import { simulateCommand } from "../../../../effects/cli/testing/testing_commands.ts";

@@ -2,7 +2,8 @@
 // `mutants/list/runtime.ts` show that the checks can fail.
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { clientWorkload, type PlannedEvent } from "../../../../effects/testing/sim/mod.ts";
+import { clientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
+import type { PlannedEvent } from "../../../../effects/testing/sim/mod.ts";
 import { counterApp, planOf } from "../setup.ts";
 import { RELEASE } from "../../../support/tiers.ts";
 import { runPlan } from "../strict_changes.ts";

@@ -7,7 +7,10 @@ import { VOLUME_BYTES } from "../../../../effects/testing/sim/simulated_host/ins
 import { CHANGES_COMPLETE } from "../../../../effects/testing/sim/lasting/operator.ts";
 import { LastingPhase } from "../../../../effects/testing/sim/lasting/phase.ts";
 import { boundMs, type ServiceTerms } from "../../../../effects/testing/sim/lasting/service.ts";
-import { CALM, kvApp, makePlan, type Plan, type RunOutcome } from "../../../../effects/testing/sim/mod.ts";
+import { CALM } from "../../../../effects/testing/trials/faults.ts";
+import { kvApp } from "../../../../effects/testing/sim/kv_app.ts";
+import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
+import type { Plan, RunOutcome } from "../../../../effects/testing/sim/mod.ts";
 import { HEALED_NETWORK } from "../../../../effects/testing/sim/nemesis/conditions.ts";
 import { runFinalChecks, runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
