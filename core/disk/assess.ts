@@ -47,8 +47,6 @@ export interface DiskObservation {
   readonly stateBytes: number;
   /** The total size of the entries that this node has written to its log. */
   readonly writtenBytes: number;
-  /** False beside an older release, which would fill its disk instead of waiting. */
-  readonly mayExcuse: boolean;
   readonly reports: ReadonlyMap<NodeId, MemberReport>;
 }
 
@@ -153,7 +151,7 @@ export function hasMajority(seen: DiskObservation, meets: (id: NodeId, report: M
     const report = currentReport(seen, id);
     return report !== undefined && !report.isStalled && meets(id, report);
   });
-  return seen.mayExcuse && voteResult(seen.configuration, votes) === "won";
+  return voteResult(seen.configuration, votes) === "won";
 }
 
 function currentReport({ reports }: DiskObservation, id: NodeId): MemberReport | undefined {

@@ -130,8 +130,6 @@ export interface DeclinedSnapshot {
   readonly missingBytes: number;
   /** The last index that this node could reach from its state. */
   readonly lastIndex: number;
-  /** Whether the log no longer continues from the state. */
-  readonly isOutdated?: boolean;
 }
 
 /**
@@ -143,11 +141,9 @@ export function discardsState(snapshot: DeclinedSnapshot, seen: DiskObservation)
   // The offer proves the sender's copy. Its report is usually missing, because each new connection discards it.
   const sender = { space: undefined, silentMs: 0, isStalled: false, isEligible: true, applied: index };
   const reports = from === null ? seen.reports : new Map(seen.reports).set(from, sender);
-  // A node that starts with an outdated state does not know the cluster version, and needs a snapshot under any version.
-  const mayExcuse = seen.mayExcuse || snapshot.isOutdated === true;
   return missingBytes <= seen.stateBytes && lastIndex < index &&
     hasMajority(
-      { ...seen, mayExcuse, reports },
+      { ...seen, reports },
       (id, { applied, isEligible }) => id !== seen.self && isEligible && applied > lastIndex,
     );
 }

@@ -90,9 +90,8 @@ function isCompatibleHistory(a: History, b: History): boolean {
   return b.lineage.id === null ? b.applied < a.identifiedAt : b.lineage.id === a.lineage.id;
 }
 
-function checkVersions(local: LocalView, { id, minor, profile, version }: Handshake): Option<Refusal> {
-  // A custom transport may report neither version.
-  const stated = { appVersion: profile?.appVersion, version: minor === undefined ? undefined : version };
+function checkVersions(local: LocalView, { id, profile, version }: Handshake): Option<Refusal> {
+  const stated = { appVersion: profile?.appVersion, version };
   return pipe(versionGap(stated, local), O.map((gap): Refusal => ({ code: "Outdated", node: id, gap })));
 }
 
@@ -102,8 +101,6 @@ function isRolledBack(known: KnownPeer, { last = Infinity, profile, session, sta
   // `last` dates from the start of the process, so it says nothing about entries that the same process acknowledged.
   if (starts === 0 || known.session === "" || session === known.session) return false;
   if (last < known.durableIndex) return true;
-  // After a downgrade, the older version resumes its own start count.
-  if (profile === undefined && known.startToken !== "") return known.rolledBack;
   if (starts <= known.starts) return true;
   const token = profile?.startTokens[starts - known.starts];
   return token === undefined || known.startToken === "" ? known.rolledBack : token !== known.startToken;

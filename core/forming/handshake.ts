@@ -60,7 +60,7 @@ export interface Presence {
   readonly dead: readonly NodeId[];
 }
 
-/** A peer's side of a handshake. Older releases and custom transports omit the optional fields. */
+/** A peer's side of a handshake. A peer without a profile is outdated, and so is a custom transport that drops it. */
 export interface Handshake {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
@@ -68,8 +68,6 @@ export interface Handshake {
   readonly session?: string;
   /** The index of the peer's last log entry when its process started. */
   readonly last?: number;
-  /** The minor version of the handshake. Without it, `version` is only a lower bound. */
-  readonly minor?: number;
   /** The highest cluster version that the peer supports. */
   readonly version: number;
   /** How often the peer has started, or 0 if it does not report that. */

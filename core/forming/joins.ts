@@ -51,7 +51,6 @@ function verify(state: Running, view: View, request: JoinRequest): FormingStep {
 }
 
 function checkVersions(view: View, request: JoinRequest): Option<Objection> {
-  if (!view.supports.joins) return O.some({ type: "JoinsUnsupported" });
   return pipe(versionGap(request, view), O.map((gap): Objection => ({ type: "Outdated", gap })));
 }
 

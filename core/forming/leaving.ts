@@ -106,7 +106,7 @@ export function addressesToAsk(state: Running, { confirmations }: Leaving, view:
     member.id !== view.id && (member.id === O.toUndefined(view.leader) || !isLeaving(state, member))
   );
   const reached = peers.filter(({ isConnected, silentMs }) => isConnected && silentMs < RECENT_MS);
-  const uninformed = peers.filter((peer) => !(reached.includes(peer) && peer.readsPresence));
+  const uninformed = peers.filter((peer) => !reached.includes(peer));
   const hasUnknownVoter = [...confirmations.values()].some(({ voters }) => voters.some((id) => !memberOf(view, id)));
   // The list leads to members that this node does not know, and to a process that could take over from the last voter.
   const listed = reached.length === 0 || hasUnknownVoter || leads(view) ? state.config.seeds : [];

@@ -144,7 +144,7 @@ export interface View extends Place {
   /** The cluster version that a peer must support. */
   readonly minVersion: number;
   /** What the cluster version allows. */
-  readonly supports: { readonly joins: boolean; readonly ephemeralMembers: boolean; readonly presence: boolean };
+  readonly supports: { readonly ephemeralMembers: boolean; readonly presence: boolean };
 }
 
 /** The former members. Ephemeral ones are not listed, because every deploy adds more. */
@@ -166,8 +166,6 @@ export interface MemberView {
   readonly isPromotable: boolean;
   /** The member's latest declaration. None for the node itself. */
   readonly presence: Option<Presence>;
-  /** False for an older release, which only a probe can ask for a removal. */
-  readonly readsPresence: boolean;
   /** The member's `expect` if the log records it as ephemeral, and otherwise 0. */
   readonly ephemeralExpect: number;
 }

@@ -43,7 +43,6 @@ export type WhyNotJoined =
 
 /** Why a leader does not add a process. */
 export type Objection =
-  | { readonly type: "JoinsUnsupported" }
   | { readonly type: "Outdated"; readonly gap: VersionGap }
   | { readonly type: "NotFoundUnderName"; readonly name: Address }
   | { readonly type: "Unreachable"; readonly address: Address }

@@ -89,11 +89,11 @@ export interface Contender extends Omit<TrackRecord, "appliedEarlier"> {
 /** Compares the leader with this node for one tick. */
 export function tickChallenge(before: Challenge, view: LeadershipView, self: Contender): Decided<Challenge> {
   const challenge = age(before, view);
-  const { configuration, following, hasLinkReports, id, now } = view;
+  const { configuration, following, id, now } = view;
   const suspect = O.filter(({ worseAt }: Suspect) => now - worseAt <= SUSPICION_MS)(challenge.suspect);
   // A slow leader counts its own replacement too. Otherwise it would take over from a successor that has the same load.
   if (O.isSome(view.leading)) return [{ ...challenge, suspect: isSlow(view) ? O.some(newSuspect(view)) : suspect }, []];
-  if (O.isNone(following) || !isVoter(configuration, id) || !hasLinkReports) return [challenge, []];
+  if (O.isNone(following) || !isVoter(configuration, id)) return [challenge, []];
   const [verdict, tests] = compare(view, following.value, { ...self, appliedEarlier: challenge.appliedEarlier });
   if (O.isNone(verdict)) return [{ ...challenge, suspect }, tests];
   const [after, actions] = confirm(challenge, view, self, { ...verdict.value, leader: following.value });

@@ -119,17 +119,6 @@ export function restrictTo(
   return voters.length === leading.voters.length ? O.none : O.some(inTurn(view.id, voters));
 }
 
-/** A leader before cluster version 8 cannot be told which voters are `removed`, so the request must name a successor. */
-export function successorForOlderLeader(
-  { configuration, id: self, following }: LeadershipView,
-  connected: readonly ConnectedMember[],
-  removed: readonly NodeId[],
-): Option<NodeId> {
-  const isAvailable = (id: NodeId): boolean => id === self || connected.some((one) => one.id === id && !one.isLeaving);
-  const remaining = configuration.voters.filter((id) => id !== O.toUndefined(following) && !removed.includes(id));
-  return O.fromNullable(remaining.find(isAvailable));
-}
-
 function learn(state: Resignation, event: LeadershipEvent): Resignation {
   const { type } = event;
   if (type === "StateChecked") return { ...state, canReadState: event.isReadable };

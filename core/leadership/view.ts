@@ -133,8 +133,6 @@ export interface LeadershipView {
   readonly isTieBreaker: boolean;
   /** Whether a recent stall keeps this node's priority from counting (`../priority.ts`). */
   readonly isOnProbation: boolean;
-  /** Whether every member reports its links. */
-  readonly hasLinkReports: boolean;
   /** The latest pauses of this process, oldest first. */
   readonly pauses: readonly Pause[];
   /** A member that has never been reached is absent. */

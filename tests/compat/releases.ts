@@ -21,6 +21,7 @@ export const RELEASES = {
   "0.12.0": { commit: "0a73b7c5", clusterVersion: 8 },
   "0.13.0": { commit: "dc0ae562", clusterVersion: 8 },
   "0.14.0": { commit: "396d303d", clusterVersion: 8 },
+  "0.15.0": { commit: "73634356", clusterVersion: 8 },
 } as const satisfies Record<string, ReleasedCommit>;
 
 /** The commit of the newest release. */

@@ -94,7 +94,7 @@ export async function runRecovery(
   const lineage = { id: randomName(random), origin: randomName(random), epoch: term };
   const metadata = loadMetadata(found);
   const version = Math.max(metadata.version, FEATURE_VERSIONS.record);
-  const change = memberChange([{ type: "updateNode", id }], { lineage, version, removed: new Set(removed) }, version);
+  const change = memberChange([{ type: "updateNode", id }], { lineage, version, removed: new Set(removed) });
   const entries = [...planned, entryAt(proposeConfChange(change), last + planned.length + 1, term)];
   saveMetadata(storage, { ...metadata, lineage, identifiedAt: 0, version, rolledBack: false });
   const state = O.some({ term, vote: O.none, commit: last + entries.length });

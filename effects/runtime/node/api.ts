@@ -337,10 +337,6 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     };
     return pipe(
       () => reads.ready(options),
-      TE.filterOrElseW(
-        () => stamping.canReset,
-        () => requests.rejected("InvalidRequest", "Upgrade every member before resetting log time."),
-      ),
       TE.map(() => system.time.resets),
       TE.tap(() => pipe(() => findLeader(this.#adminParts, remaining()), TE.flatMap(submit))),
       TE.flatMap(applied),

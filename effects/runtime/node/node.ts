@@ -17,7 +17,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId, Proposal } from "../../../core/entry.ts";
 import type { FormingStep } from "../../../core/forming/action.ts";
-import type { Heartbeat, Message, PeerMessage, Ticket } from "../../../core/message.ts";
+import type { Message, PeerMessage, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox, Persist, Rejected, RoleChanged } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
@@ -36,7 +36,6 @@ import { Applier, type ApplyObserver } from "./replica/apply.ts";
 import type { ApplyBatch, EntryOutcome } from "./replica/apply_batch.ts";
 import { ChangeHistory } from "./requests/change_history.ts";
 import { ClientDirectory } from "./peers/client_directory.ts";
-import { supports } from "./state/cluster_record.ts";
 import { Connections } from "./leadership/connections.ts";
 import { NodeForming } from "./forming/node_forming.ts";
 import type { CommandReader } from "./forming/node_view.ts";
@@ -206,7 +205,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
     }
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
-    const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands });
+    const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands, machine });
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
@@ -230,7 +229,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
     // Log time.
     const time = this.time = new ClusterClock({ ...context, probes });
-    const stamping = this.stamping = new Stamping({ ...context, applier, cluster, time });
+    const stamping = this.stamping = new Stamping({ ...context, applier, time });
     const expiry = this.expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
 
     // Client requests.
@@ -454,20 +453,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   send(message: PeerMessage): void {
-    // An older release closes the connection on a message that it does not know.
-    if (message.type === "CommitNotice" && !supports(this.cluster.versionOf(message.to), "commitNotice")) return;
     if (this.cluster.isRefused(message.to)) return;
     if (message.type === "HeartbeatResponse") return this.network.send(this.#promises.guard(message));
-    if (message.type === "Heartbeat") return this.network.send(this.#readableByPeer(message));
     this.network.send(message);
-  }
-
-  /** A peer that does not know a heartbeat's flag is asked for a full promise instead. */
-  #readableByPeer(heartbeat: Heartbeat): Heartbeat {
-    const feature = heartbeat.waivesLease ? "leaseWaiver" : heartbeat.leaseEndsOnDisconnect ? "shortPromises" : null;
-    if (feature === null || supports(this.cluster.versionOf(heartbeat.to), feature)) return heartbeat;
-    const { type, from, to, term, commit, read } = heartbeat;
-    return { type, from, to, term, commit, read };
   }
 
   /** Ends a round of the turn by writing, sending and applying everything that its effects queued. */

@@ -37,9 +37,6 @@ export interface Stamped {
   readonly data: Bytes;
 }
 
-/** The first minor version of the handshake that supports timestamps. */
-export const STAMPS_SINCE_MINOR = 1;
-
 const BASIC_KIND = 5;
 const EXTENDED_KIND = 6;
 

@@ -1,12 +1,11 @@
-// Three members on simulated time. Members 1 and 2 run the current code, and member 3 runs a given release. The cluster
-// records everything that member 3 has to understand.
+// Three members on simulated time. Members 1 and 2 run the current code, and member 3 runs a given release.
 import { assert, assertEquals } from "@std/assert";
 import type { Entry } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
-import type { DiskSpace } from "../../../effects/base/disk/disk.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
+import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
 import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
@@ -36,12 +35,8 @@ export type StartMember<M> = (release: Release, options: CommonOptions) => Promi
 export class MixedCluster implements AsyncDisposable {
   readonly clock = new SimulatedClock();
   readonly network = memoryNetwork(this.clock, seededRandom(1), { minDelayMs: 0.2, maxDelayMs: 1 });
-  /** The messages, requests and log entries that the old member has received, and the entries that it has sent. */
-  readonly messages: PeerMessage[] = [];
-  readonly requests: Uint8Array[] = [];
+  /** The log entries that the old member has received or sent. */
   readonly entries: Entry[] = [];
-  /** What each member's volume reports. Its size is unknown by default. */
-  readonly space = new Map<number, DiskSpace>();
   readonly disks = new Map<number, MemoryDisk>();
   readonly #members = new Map<number, Member>();
   /** The messages that the old member's decoder has rejected. */
@@ -86,7 +81,7 @@ export class MixedCluster implements AsyncDisposable {
     assertEquals(this.#unreadable, []);
     for (const id of IDS) assertEquals(await Promise.race([this.#member(id).node.stopped, "runs"]), "runs");
     assert(isSettled, `the members disagree: ${Deno.inspect(statuses())}`);
-    if (this.old.isDisguised) return;
+    if (this.old.isDisguised || this.old === CURRENT) return;
     assertEquals(statuses().map(({ clusterVersion }) => clusterVersion), IDS.map(() => this.old.version));
   }
 
@@ -110,7 +105,7 @@ export class MixedCluster implements AsyncDisposable {
       cluster: Object.fromEntries(IDS.map((id) => [id, `node-${id}:1`])),
       clock,
       random: seededRandom(++this.#starts),
-      storage: release.raft.fileStorage(FOLDER, { disk: { ...disk, space: () => this.space.get(id) ?? null }, clock }),
+      storage: release.raft.fileStorage(FOLDER, { disk, clock }),
       transport: this.#transport(id),
       logger: release.raft.silentLogger,
     });
@@ -122,24 +117,22 @@ export class MixedCluster implements AsyncDisposable {
     const transport = this.network.transport(`node-${id}:1`);
     // To the disguised member, the others look as old as itself. Otherwise it would raise the cluster's version.
     // A higher id belongs to the old member after it has lost its disk.
-    const isOld = (peer: number): boolean => this.old.isDisguised && (id === OLD || peer >= OLD);
+    const isOld = (peer: number): boolean =>
+      this.old.isDisguised && (peer >= OLD || (id === OLD && this.old.version >= MIN_PEER_VERSION));
     return {
       open: (local, handler) => {
-        const { admit, request } = seeingVersion(handler, this.old.version, isOld);
+        const { admit, request } = seeingVersion(handler, () => this.old.version, isOld);
         const overrides: Partial<TransportHandler> = {
           admit,
-          request: (from, payload) => {
-            if (id === OLD) this.requests.push(payload.slice());
-            return request(from, payload);
-          },
+          request,
           receive: (from, messages, violation) => {
             if (id === OLD || from === OLD) messages.forEach((message) => this.#record(message));
             handler.receive(from, messages, violation);
           },
         };
         const { probed } = local;
-        // Only the old member ever asks to join, and releases up to 0.4.0 do not state their version when they do.
-        const disguise = (payload: string) => this.old.isDisguised ? payload.replace(/,"version":\d+/, "") : payload;
+        // Only the old member ever asks to join.
+        const disguise = (payload: string) => payload.replace(/"version":\d+/, `"version":${this.old.version}`);
         const disguised = { probed: probed && ((payload: string) => probed(disguise(payload))) };
         return transport.open(overriding(local, disguised), overriding(handler, overrides));
       },
@@ -149,7 +142,6 @@ export class MixedCluster implements AsyncDisposable {
   #record(message: PeerMessage): void {
     if (message.type === "Append") this.entries.push(...message.entries);
     if (message.to !== OLD) return;
-    this.messages.push(message);
     const decoded = this.old.wire.decodePeerMessage(encode(message, writeMessage));
     if (decoded._tag === "Left") this.#unreadable.push(`${message.type}: ${decoded.left.message}`);
   }

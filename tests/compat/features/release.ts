@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { loadLua } from "../../../effects/kv/lua/mod.ts";
 import * as kv from "../../../effects/kv/mod.ts";
 import * as raft from "../../../effects/mod.ts";
-import { FEATURE_VERSIONS, SUPPORTED_VERSION, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { SUPPORTED_VERSION, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
 import type { PeerIdentity, TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 import * as wire from "../../../effects/wire/mod.ts";
 import { git } from "../releases.ts";
@@ -56,15 +56,14 @@ async function giveOwnLua(directory: string): Promise<void> {
 /** Overrides for `handler` that make the peers for which `isOld` holds appear to support only `version`. */
 export function seeingVersion(
   handler: TransportHandler,
-  version: number,
+  version: () => number,
   isOld: (id: number) => boolean,
 ): Pick<TransportHandler, "admit" | "request"> {
-  const downgrade = (text: string): string => text.replace(/"version":\d/, `"version":${version}`);
-  // Before profiles, the handshake's minor version stood for the cluster version.
-  const disguise = (peer: PeerIdentity): PeerIdentity =>
-    supports(version, "record")
-      ? { ...peer, profile: peer.profile && downgrade(peer.profile) }
-      : { ...peer, profile: undefined, minor: version === FEATURE_VERSIONS.logTime ? 2 : 0 };
+  const downgrade = (text: string): string => text.replace(/"version":\d/, `"version":${version()}`);
+  const disguise = (peer: PeerIdentity): PeerIdentity => ({
+    ...peer,
+    profile: supports(version(), "record") ? peer.profile && downgrade(peer.profile) : undefined,
+  });
   return {
     admit: (peer) => handler.admit(isOld(peer.id) ? disguise(peer) : peer),
     // A changed profile arrives in a request.
@@ -76,6 +75,6 @@ export function seeingVersion(
   };
 }
 
-export function textOf(bytes: Uint8Array): string {
+function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1");
 }

@@ -1,6 +1,6 @@
 // Earlier releases from the Git history run beside the current code, with each of them leading.
-import { assertEquals, assertLess } from "@std/assert";
-import { type Feature, FEATURE_VERSIONS, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
 import type { ClusterMember } from "../../../effects/runtime/replicate/mod.ts";
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { right } from "../../support/either.ts";
@@ -9,35 +9,53 @@ import { freeAddresses } from "../../support/ports.ts";
 import { Counter } from "../../runtime/node/counter.ts";
 import { Pods } from "../../runtime/node/forming/pods.ts";
 import { PREVIOUS_RELEASE, RELEASES } from "../releases.ts";
-import { versionAfterLostDisk } from "./lost_disk.ts";
-import { startCounters } from "./members.ts";
+import { counter, startCounters, startRaftKv, versionAfterLostDisk } from "./members.ts";
 import { IDS, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, loadRelease, type Release } from "./release.ts";
-import { isUsed } from "./scenarios.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
 for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
+  if (version < MIN_PEER_VERSION) continue;
   (commit === PREVIOUS_RELEASE ? landingTest : releaseTest)(
     `the release ${commit} shares a cluster with the current code`,
     async (t) => {
       const directory = tempDirectory();
       const old = await loadRelease(commit, version, directory);
-      for (const feature of Object.keys(FEATURE_VERSIONS) as Feature[]) {
-        await t.step(feature, async () => {
-          const used = [await isUsed(feature, old, 1), await isUsed(feature, old, OLD)];
-          assertEquals(used.includes(true), supports(version, feature), "whether the feature was used");
-        });
-      }
+      await t.step("RaftKV", () => shareRaftKv(old));
       await t.step("over TCP", () => shareOverTcp(old));
       await t.step("membership changes", () => changeMembers(old));
       await t.step("a store gains a job", () => gainJob(old));
       await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
-      if (supports(version, "ephemeralMembers")) await t.step("a deploy of ephemeral members", () => deployFrom(old));
+      await t.step("a deploy of ephemeral members", () => deployFrom(old));
+      if (!("stateMachineOf" in old.raft)) return;
       await t.step("the old member loses its disk", async () => {
         assertEquals(await versionAfterLostDisk(old), version);
       });
     },
   );
+}
+
+releaseTest("the newest release below the minimum is refused, and says why", async () => {
+  const { clusterVersion, commit } = RELEASES["0.6.0"];
+  const old = await loadRelease(commit, clusterVersion, tempDirectory());
+  await using cluster = new MixedCluster(CURRENT, 1);
+  const [leader] = await startCounters(cluster);
+  const events = leader.events()[Symbol.asyncIterator]();
+  await cluster.restart(OLD, counter, () => {
+    cluster.disks.delete(OLD);
+    cluster.old = old;
+  });
+  assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.15.0 first");
+  await events.return?.();
+});
+
+async function shareRaftKv(old: Release): Promise<void> {
+  for (const leader of [1, OLD]) {
+    await using cluster = new MixedCluster(old, leader);
+    const send = (await startRaftKv(cluster))();
+    assertEquals([await send("SET a 1 EX 100"), await send("EVAL \"return redis.call('INCR','a')\" 0")], ["+OK", ":2"]);
+    await cluster.assertHealthy();
+  }
 }
 
 /** An older leader confirms no change, which must neither fail the call nor delay it until its deadline. */

@@ -36,12 +36,6 @@ const ROWS: Readonly<Record<string, Row>> = {
     excused: [3],
     limit: undefined,
   },
-  "an older release excuses nobody": {
-    steps: [[9_000, 9_000, 1_599]],
-    changes: { mayExcuse: false },
-    full: [3],
-    limit: 3,
-  },
   "an excused leader still limits writes": { steps: [[1_599, 9_000, 9_000]], excused: [1], limit: 1 },
   "an excuse outlasts the ample room": { steps: [[9_000, 9_000, 500], [9_000, 1_600, 500]], excused: [3], limit: 2 },
   "an excuse ends when the majority is full": {

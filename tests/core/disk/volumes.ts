@@ -26,7 +26,7 @@ export function observe(members: readonly Member[], changes: Partial<DiskObserva
     }
   }
   return {
-    ...{ now: 100, self: 1, leader: 1, commit: 10, stateBytes: 0, writtenBytes: 1_000, mayExcuse: true, reports },
+    ...{ now: 100, self: 1, leader: 1, commit: 10, stateBytes: 0, writtenBytes: 1_000, reports },
     configuration: ofVoters(...members.map((_, i) => i + 1)),
     ...changes,
   };

@@ -28,16 +28,16 @@ type Local = Partial<Omit<LocalView, "metadata"> & LocalView["metadata"]> & { kn
 function local({ known, ...more }: Local = {}): LocalView {
   const peers = new Map([[2, { ...KNOWN, ...known }]]);
   const metadata = { lineage: OURS, identifiedAt: 5, rolledBack: false, startTokens: ["own"], peers, ...more };
-  const versions = { minVersion: 7, minAppVersion: 2 };
+  const versions = { minVersion: 9, minAppVersion: 2 };
   return { id: 1, name: "name", members: [1, 2], applied: 30, isEmpty: false, ...versions, ...more, metadata };
 }
 
 /** The third start of node 2. */
 function peer(profile: Partial<Profile> | null = {}, more: Partial<Handshake> = {}): Handshake {
   return {
-    ...{ id: 2, incarnation: "disk", session: "third", last: 20, minor: 3, version: 7, starts: 3, ...more },
+    ...{ id: 2, incarnation: "disk", session: "third", last: 20, version: 9, starts: 3, ...more },
     profile: profile === null ? undefined : {
-      ...{ version: 7, appVersion: 2, lineage: OURS, identifiedAt: 5, applied: 30, isEmpty: false, isRecorded: true },
+      ...{ version: 9, appVersion: 2, lineage: OURS, identifiedAt: 5, applied: 30, isEmpty: false, isRecorded: true },
       ...{ rolledBack: false, starts: 3, startTokens: ["c", "b", "a"], refusedToken: null, recipientRemoved: false },
       ...profile,
     },
@@ -58,7 +58,6 @@ Deno.test("admission: who is refused", () => {
     ["the same on this side", UNNAMED, peer(), "OtherHistory 2"],
     ["no id on either side", UNNAMED, peer(UNNAMED), ""],
     ["an older cluster version", {}, peer({}, { version: 6 }), "Outdated 2"],
-    ["unless the transport cannot report it", {}, peer({}, { version: 1, minor: undefined }), ""],
     ["an older application", {}, peer({ appVersion: 1 }), "Outdated 2"],
     ["another directory", {}, peer({}, OTHER_DISK), "LostData 2"],
     ["unless a newer record has it", {}, peer({ applied: 31 }, OTHER_DISK), ""],
@@ -70,7 +69,6 @@ Deno.test("admission: who is refused", () => {
     ["or is the first that this node meets", { known: { session: "" } }, peer({}, { last: 19 }), ""],
     ["or counts no starts", {}, peer(null, { last: 19, starts: 0 }), ""],
     ["a start that is counted twice", {}, peer({ startTokens: ["b"] }, { starts: 2 }), "RolledBack 2"],
-    ["not after a downgrade", {}, peer(null, { starts: 2 }), ""],
     ["an older release's repeated start", { known: { startToken: "" } }, peer(null, { starts: 2 }), "RolledBack 2"],
     ["its next start", { known: { startToken: "" } }, peer(null), ""],
     ["or its upgrade", { known: { startToken: "" } }, peer(), ""],
@@ -91,7 +89,8 @@ Deno.test("admission: a refusal names its cause and the remedy", () => {
       [peer({ rolledBack: true }), "an old copy", "synced writes. Remove it from the cluster"],
       [peer({}, { incarnation: "other" }), "Node 2 has lost its data"],
       [peer(UNNAMED), "(cluster id not assigned yet) and node 1 (cluster id ours)", "Keep the", "under new ids"],
-      [peer({}, { version: 6 }), "supports cluster version 6, but the cluster requires 7"],
+      [peer({}, { version: 8 }), "supports cluster version 8, but the cluster requires 9"],
+      [peer({}, { version: 6 }), "Upgrade every node to 0.15.0 first"],
       [peer({ appVersion: 1 }), "supports application version 1"],
     ] as const
   ) {
@@ -103,7 +102,7 @@ Deno.test("admission: a refusal names its cause and the remedy", () => {
 
 Deno.test("admission: what is stored", () => {
   const stored = (own: Local, handshake: Handshake) => admit(local(own), handshake).learned.peers?.get(2);
-  const third = { ...KNOWN, session: "third", starts: 3, startToken: "c", version: 7, appVersion: 2, asOf: 30 };
+  const third = { ...KNOWN, session: "third", starts: 3, startToken: "c", version: 9, appVersion: 2, asOf: 30 };
   assertEquals(stored({ known: { rolledBack: true } }, peer()), third);
   assertEquals(stored({ members: [1] }, peer()), third);
   assertEquals(stored({}, peer(null, { session: undefined })), {

@@ -57,7 +57,7 @@ const leaving = (stage: Partial<Leaving> = {}, more: Setup = {}): Setup =>
   );
 const FOLLOWER = { leader: O.some(2) };
 const LEARNER = { isVoter: false };
-const UPGRADING = { supports: { joins: true, ephemeralMembers: false, presence: false } };
+const UPGRADING = { supports: { ephemeralMembers: false, presence: false } };
 const declares = (more: Partial<Presence>): Partial<MemberView> => ({
   presence: O.some({ isYoung: false, isLeaving: false, dead: [], ...more }),
 });
@@ -65,7 +65,6 @@ const YOUNG = declares({ isYoung: true });
 const LONG_RUNNING = declares({ isYoung: true, isLongRunning: true });
 const LEAVES = declares({ isLeaving: true });
 const NEWCOMER = { ...YOUNG, ...LEARNER, isPromotable: true };
-const OLD_RELEASE = { readsPresence: false };
 const CLOSING: NodeEvent = { type: "Closing" };
 
 table("readiness", [
@@ -202,8 +201,12 @@ table("leaving", [
   ["a permanent member just closes", inNode(CLOSING), "Close", "Stays"],
   ["so does a founder that still listens", inNode(CLOSING, {}, inStage({ type: "Listening" })), "Close"],
   ["a connected follower sends no probe", inNode(CLOSING, FOLLOWER, MEMBER), "-> Leaving"],
-  ["it asks an older release ten times a second", inNode(tick(100), follows(OLD_RELEASE, {}), ASKING), "Survey", B],
-  ["and a member that it does not reach", inNode(tick(100), follows({}, { isConnected: false }), ASKING), "Survey", C],
+  [
+    "it asks a member that it does not reach",
+    inNode(tick(100), follows({}, { isConnected: false }), ASKING),
+    "Survey",
+    C,
+  ],
   ["or hear", inNode(tick(100), follows({}, { silentMs: 2_000 }), ASKING), "Survey", "isLeaving: true"],
   ["but no other leaver", inNode(tick(100), follows(LEAVES, { ...LEAVES, ...DOWN }), ASKING), ""],
   ["it asks the list if it reaches nobody", inNode(tick(100), follows(DOWN, LEAVES), ASKING), "Survey Survey", SHARED],

@@ -70,7 +70,7 @@ export const DOWN: Partial<MemberView> = { isConnected: false, silentMs: Infinit
 
 /** One member for each argument, with ids from 1. */
 export function members(...variations: Partial<MemberView>[]): Pick<View, "members"> {
-  const healthy = { isVoter: true, isConnected: true, silentMs: 0, isPromotable: false, readsPresence: true };
+  const healthy = { isVoter: true, isConnected: true, silentMs: 0, isPromotable: false };
   return {
     members: variations.map((more, i) => ({
       id: i + 1,
@@ -103,7 +103,7 @@ export function view(more: Partial<View> = {}): View {
     startToken: "latest",
     canReadState: true,
     isEstablished: false,
-    supports: { joins: true, ephemeralMembers: true, presence: true },
+    supports: { ephemeralMembers: true, presence: true },
     ...more,
   };
 }

@@ -111,7 +111,7 @@ const probed = (more: Partial<ProbeRequest> = {}): NodeEvent => ({
   request: O.some({ incarnation: "new", address: null, ...more }),
 });
 const ANONYMOUS: NodeEvent = { type: "Probed", request: O.none };
-const NO = { type: "JoinsUnsupported" } as const;
+const NO = { type: "Outdated", gap: { kind: "cluster", actual: 8, required: 9 } } as const;
 const OBJECTED = { objections: new Map([["new", NO], ["other", NO]]) };
 const FOUND = { ...seeds(SHARED), joiners: new Map([[SHARED, ["new"]], [A, []]]) };
 const removed = (upTo: number, ...ids: number[]) => ({ removed: { upTo, ids: new Set(ids) } });
@@ -194,13 +194,8 @@ table("adding and replacing", [
   ["a request for other founders", inNode(probed({ address: D, cluster: "other" })), HOLDS],
   ["a request for another cluster id", inNode(probed({ address: D, clusterId: "other" })), "Answer"],
   [
-    "the first release adds nobody",
-    inNode(JOIN, { supports: { joins: false, ephemeralMembers: false, presence: false } }),
-    `${HOLDS} ${OBJECTS}`,
-  ],
-  [
     "an older release is not added",
-    inNode(probed({ address: D, version: 6 }), { minVersion: 7 }),
+    inNode(probed({ address: D, version: 8 }), { minVersion: 9 }),
     `${HOLDS} ${OBJECTS}`,
     "Upgrade the node",
   ],

@@ -21,7 +21,6 @@ table("a follower challenges a worse leader", firstTimes, [
   ["applying late", { 2: { applied: 9 } }, "3200 3200 never"],
   ["in its turn", { ...slow(), id: 3 }, "1200 1900 2200"],
   ["not once it has recovered", slow({ ms: [400, 400, 1] }), KEPT],
-  ["not beside older releases", { ...slow(), hasLinkReports: false }, KEPT],
   ["not without a leader", { ...slow(), following: O.none }, KEPT],
   ["not without a vote", { ...slow(), configuration: ofVoters(2, 3, 4) }, KEPT],
   ["not as a learner", { ...slow(), configuration: WITH_LEARNERS, id: 4 }, KEPT],

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { isEligible } from "../../../core/leadership/decide.ts";
 import { hasAnsweredSince } from "../../../core/leadership/reach.ts";
-import { resign, successorForOlderLeader } from "../../../core/leadership/resignation.ts";
+import { resign } from "../../../core/leadership/resignation.ts";
 import type { ConnectedMember, LeadershipEvent } from "../../../core/leadership/view.ts";
 import { JOINT, Run, type Scene, START, successor, table, viewOf, WITH_LEARNERS } from "./views.ts";
 
@@ -108,14 +108,4 @@ table("a requested transfer is restricted", among, [
   ["by a removal", [leading({}, {}), 3], [2]],
   ["also of a voter that is not connected", [leading({}), 3], [2]],
   ["not if nobody would remain", [leading(LEAVER, {}), 3], null],
-]);
-
-function named([connected, ...removed]: [ConnectedMember[], ...number[]]): unknown {
-  return O.toNullable(successorForOlderLeader(viewOf({ configuration: WITH_LEARNERS }), connected, removed));
-}
-
-table("the successor that is named to an older leader", named, [
-  ["this node", [[], 3], 1],
-  ["another voter", [[successor(2), successor(3)], 1], 3],
-  ["no leaver or learner", [[successor(3, LEAVER), successor(4)], 1], null],
 ]);

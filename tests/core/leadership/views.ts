@@ -108,7 +108,7 @@ export function viewOf(scene: Scene = {}, now = START): LeadershipView {
   const idle = { applied: 10, syncingMs: 0, unappliedMs: 0, hasAppliedDurable: true };
   return {
     ...{ now, timing: TIMING, id, term: 5, configuration, pauses: [], speedTests: new Map() },
-    ...{ isTieBreaker: false, isOnProbation: false, hasLinkReports: true },
+    ...{ isTieBreaker: false, isOnProbation: false },
     following: leads ? O.none : O.some(2),
     leading: leads ? O.some({ ...LEADING, voters, ...leads }) : O.none,
     peers: new Map(reached.map((other) => [other, peerOf(scene[other] ?? {}, now)])),

@@ -112,7 +112,7 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     machine: {},
     requests: { rejected, timeoutMs: 1_000 },
     rpc: { run: "0123456789abcdef" },
-    cluster: { isVersionDue: false },
+    cluster: { mayPropose: true },
     disk: { logFits: () => true },
     persistence: { busy: false },
     stamping: { knowsTime: true, stamp: (entries: unknown) => entries, rejected: () => {} },

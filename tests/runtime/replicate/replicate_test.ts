@@ -4,9 +4,8 @@ import { spy } from "@std/testing/mock";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { replicate, type ReplicateOptions, StoreError } from "../../../effects/runtime/replicate/mod.ts";
-import { StoreMachine } from "../../../effects/runtime/replicate/store_machine.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
-import { asVersion, simulatedWorld } from "./world.ts";
+import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
@@ -476,77 +475,5 @@ describe("a new release of a replicate program", () => {
     assertEquals(errors.filter((error) => error.includes("cannot read the state: migrate failed")).length, 3);
     for (const id of [1, 2, 3]) await deploy(id, { appVersion: 1, migrate: (dollars) => 100 * dollars });
     assertEquals(await readAll(), [700, 700, 700]);
-  });
-});
-
-describe("an upgrade from cluster version 3, whose log holds actions", LANDING, () => {
-  const positive = (sum: number, by: number): number => {
-    if (by < 0) throw new Error("negative");
-    return sum + by;
-  };
-
-  async function oldCluster() {
-    const world = simulatedWorld(3);
-    const old = await started(positive, 0, { ...world, options: (id) => asVersion(3, world.options(id)) });
-    await world.run(old.follower.dispatch(7));
-    await world.run(assertRejects(() => old.follower.dispatch(-1), StoreError, "negative"));
-    assertEquals(old.leader.node.status().clusterVersion, 3);
-    const deploy = async (id: number, reducer = positive, more: Partial<ReplicateOptions<number>> = {}) => {
-      await world.run(old.stores[id - 1].close());
-      return old.stores[id - 1] = await world.run(replicate({ ...more, ...world.options(id) }, reducer, 0));
-    };
-    return { ...old, deploy };
-  }
-
-  it("applies each action once while the format changes under load", async () => {
-    const { clock, deploy, run, stores } = await oldCluster();
-    await deploy(1);
-    let [acknowledged, isDone] = [0, false];
-    const load = Promise.all([1, 2, 3].map(async () => {
-      while (!isDone) await stores[0].dispatch(1).then(() => acknowledged++);
-    }));
-    const keyed = stores[0].dispatch(100, { idempotencyKey: "waits for the upgrade" });
-    for (const id of [2, 3]) await deploy(id);
-    await run(keyed);
-    await clock.advance(50);
-    isDone = true;
-    await run(load);
-    for (const store of stores) assertEquals(await run(store.read()), 107 + acknowledged);
-  });
-
-  it("refuses an undefined property as the old release does, also when it replays the action", async () => {
-    const world = simulatedWorld(1);
-    const machine = new StoreMachine(() => ({ due: undefined }), world.clock, {
-      wantsEachState: () => true,
-      changed() {},
-      initialized() {},
-      partApplied() {},
-      legacyApplied() {},
-    });
-    const commands = [{ id: "a", action: null, initial: { due: 1 } }];
-    const [reply] = await machine.apply({ commands, index: 1, time: 0, stamped: false, records: () => [] });
-    assertEquals([reply?.reason, machine.state], ["NotSerializable", { due: 1 }]);
-  });
-
-  it("stores the state, so that the next release does not depend on the old actions", async () => {
-    const { clock, deploy, run, stores } = await oldCluster();
-    for (const id of [1, 2, 3]) await deploy(id);
-    await clock.advance(8_000);
-    for (const id of [1, 2, 3]) await deploy(id, () => NaN, { appVersion: 1 });
-    for (const store of stores) assertEquals(await run(store.read()), 7);
-  });
-
-  it("stops, with its data intact, if a new appVersion rejects an old action", async () => {
-    const { deploy, run } = await oldCluster();
-    const store = await deploy(1, () => NaN, { appVersion: 1 });
-    await run(assertRejects(() => store.stopped, Error, "previous reducer first"));
-    assertEquals(await run((await deploy(1)).read()), 7);
-  });
-
-  it("reports an old action that the reducer rejects, if no version says whether it has changed", async () => {
-    const { clock, deploy, errors } = await oldCluster();
-    await deploy(1, () => NaN);
-    await clock.advance(8_000);
-    assertEquals(errors.map((error) => error.includes("is now missing")), [true]);
   });
 });

@@ -6,7 +6,7 @@ import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
 import { right } from "../../support/either.ts";
-import { asVersion, simulatedWorld } from "./world.ts";
+import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
 
 async function started(job: LeaderJob = () => {}, world = simulatedWorld(3)) {
@@ -135,7 +135,7 @@ describe("runOnLeader", () => {
     assertEquals([steps[0], steps[1] > 0, steps[2]], [1, true, 1]);
   });
 
-  it("raises the fence across an upgrade, and across recoveries and recreations in any order", LANDING, async () => {
+  it("raises the fence across recoveries and recreations in any order", LANDING, async () => {
     const { clock, ids, options, run } = simulatedWorld(3);
     const fences: number[] = [];
     const runAll = async (all: readonly MemberOptions[]): Promise<void> => {
@@ -152,9 +152,8 @@ describe("runOnLeader", () => {
       await runAll([options(id)]);
     };
     const recreate = () => runAll(ids.map((id) => ({ ...options(id), storage: memoryStorage() })));
-    await runAll(ids.map((id) => asVersion(4, options(id))));
-    assertLess(fences[0], clock.date(), "while old releases may lead, the fence is the one that they compute");
-    await runAll([options(1), options(2)].map((one) => asVersion(4, one)));
+    await runAll(ids.map(options));
+    await runAll([options(1), options(2)]);
     for (const step of [recreate, () => recover(3), recreate, () => recover(1), () => recover(1), recreate]) {
       await step();
     }

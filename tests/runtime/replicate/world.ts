@@ -1,6 +1,4 @@
 /** Simulated time, network and disks for the quickstart tests. */
-import * as E from "fp-ts/lib/Either.js";
-import { Buffer } from "node:buffer";
 import { memoryNetwork, memoryStorage, seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import type { MemberOptions } from "../../../effects/runtime/replicate/mod.ts";
 
@@ -23,23 +21,4 @@ export function simulatedWorld(size: number, seed = 1) {
   const run = <A>(promise: Promise<A>): Promise<A> => clock.waitFor(promise, 120_000);
   const isolate = (id: number) => network.partition([[id], ids.filter((other) => other !== id)]);
   return { clock, errors, ids, isolate, network, options, run };
-}
-
-/** Makes a process tell its peers that it supports only an older cluster version. */
-export function asVersion<Options extends Required<Pick<MemberOptions, "transport">>>(
-  version: number,
-  options: Options,
-): Options {
-  const downgrade = (text: string): string => text.replace(/"version":\d/, `"version":${version}`);
-  const open: Options["transport"]["open"] = async (local, handler) => {
-    const profile = (to: number): string => downgrade(local.profile!(to));
-    const opened = await options.transport.open(Object.create(local, { profile: { value: profile } }), handler);
-    if (E.isLeft(opened)) return opened;
-    // A changed profile is sent in a request.
-    const request = opened.right.request.bind(opened.right);
-    opened.right.request = (to, payload, ...rest) =>
-      request(to, new Uint8Array(Buffer.from(downgrade(Buffer.from(payload).toString("latin1")), "latin1")), ...rest);
-    return opened;
-  };
-  return { ...options, transport: { open } };
 }

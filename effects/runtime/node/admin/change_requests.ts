@@ -9,7 +9,7 @@ import type { MemberChanges, ProposeError, RequestOptions } from "../contract/ra
 import type { Confirmation } from "../forming/confirmation.ts";
 import { configurationAfter, isInEffect } from "../forming/membership.ts";
 import type { Reads } from "../requests/reads.ts";
-import { isFormerMember, supports } from "../state/cluster_record.ts";
+import { isFormerMember } from "../state/cluster_record.ts";
 import { deadlineOf } from "../state/engine.ts";
 import { type BeforeChangeParts, demotes, planTransfer } from "./before_change.ts";
 import { findLeader, isRejected, LeaderCall } from "./leader_call.ts";
@@ -164,11 +164,9 @@ export class ChangeRequests {
   }
 
   #submit(changes: MemberChanges, leader: NodeId, call: LeaderCall): Promise<Either<ProposeError, unknown>> {
-    const { cluster, identity, membership } = this.#parts;
+    const { identity, membership } = this.#parts;
     if (leader === identity.id) return membership.change(changes, call.remaining);
-    // An older leader has no quorum check and cannot decode the flag.
-    const force = changes.force === true && supports(cluster.versionOf(leader), "forcedChange");
-    return call.ask(leader, { type: "Members", changes: { ...changes, force } });
+    return call.ask(leader, { type: "Members", changes });
   }
 
   /** Waits until this node has applied whatever an unanswered attempt has proposed. Returns whether a retry is safe. */
@@ -207,9 +205,8 @@ export class ChangeRequests {
    * its vote until one of them has learned of the change, so the caller must not stop it earlier.
    */
   async #isRemovalKnown(voters: readonly NodeId[], deadline: number, options: RequestOptions): Promise<boolean> {
-    const { clock, cluster, settings, signal, system } = this.#parts;
-    // Older releases do not report removals.
-    while (supports(system.cluster.version, "record") && !voters.some((id) => cluster.local.removalReporters.has(id))) {
+    const { clock, cluster, settings, signal } = this.#parts;
+    while (!voters.some((id) => cluster.local.removalReporters.has(id))) {
       if (clock.now() >= deadline || signal.aborted || options.signal?.aborted) return false;
       await wait(settings.tickMs, clock, signal);
     }

@@ -27,7 +27,7 @@ export async function requestTransfer(
   for (let leader = first.right;;) {
     const outcome = leader === identity.id
       ? await leadership.transfer(request, call.remaining)
-      : await call.ask(leader, leadership.requestFor(leader, request));
+      : await call.ask(leader, { type: "Transfer", ...request });
     if (E.isRight(outcome)) return outcome;
     const error = outcome.left;
     const isInFlight = call.wasUnanswered && isRejected(error, "AlreadyTransferring") && clock.now() < lastRetryAt;

@@ -33,7 +33,7 @@ import { DISCOVERING } from "../../transport/refusal.ts";
 import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../transport/transport.ts";
 import { decodeNodeOptions, STORAGE, TRANSPORT } from "../contract/option_table.ts";
-import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../state/cluster_record.ts";
+import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../state/cluster_record.ts";
 import { answerProbe, Prober } from "./discovery_probe.ts";
 import { StartFailure } from "../contract/failures.ts";
 import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
@@ -365,7 +365,7 @@ class Search {
     const peers = new Map(
       [...incarnations].map(([id, one]) => {
         const declared = declarations.find(({ incarnation }) => incarnation === one);
-        const { appVersion = 0, ephemeralExpect, version = FEATURE_VERSIONS.record } = declared ?? {};
+        const { appVersion = 0, ephemeralExpect, version = MIN_PEER_VERSION } = declared ?? {};
         return [id, { ...knownPeer(one, 0), appVersion, ephemeralExpect, version }];
       }),
     );

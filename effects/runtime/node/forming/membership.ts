@@ -252,7 +252,7 @@ export class Membership<Reply> {
   ): Promise<Either<ProposeError, ConfigurationIds>> {
     const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     if (changes.length === 0) return E.right(engine.node.configuration);
-    const change = memberChange(changes, update, this.#parts.system.cluster.version);
+    const change = memberChange(changes, update);
     for (let ticks = 0;;) {
       if (!await this.#settled(left)) return E.left({ type: "Timeout" });
       if (isDone()) return E.right(engine.node.configuration);

@@ -200,7 +200,6 @@ export class NodeView implements View {
         silentMs: isSelf ? 0 : now - cluster.heardAt(id),
         isPromotable: membership.isPromotable(id),
         presence: O.fromNullable(cluster.presenceOf(id)),
-        readsPresence: supports(cluster.versionOf(id), "presence"),
         ephemeralExpect: system.cluster.ephemeral?.get(id) ?? 0,
       };
     });
@@ -240,7 +239,6 @@ export class NodeView implements View {
   get supports(): View["supports"] {
     const { version } = this.#parts.cluster;
     return {
-      joins: supports(version, "logTime"),
       ephemeralMembers: supports(version, "ephemeralMembers"),
       presence: supports(version, "presence"),
     };

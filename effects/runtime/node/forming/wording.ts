@@ -84,8 +84,6 @@ export function describeWait(why: WhyWaiting): string {
 /** The waiting process receives this text, and shows it as its own reason. */
 export function describeObjection(why: Objection): string {
   switch (why.type) {
-    case "JoinsUnsupported":
-      return "the cluster is being upgraded from its first release; remove the members that are down";
     case "Outdated":
       return `this node ${describeGap(why.gap)}`;
     case "NotFoundUnderName":

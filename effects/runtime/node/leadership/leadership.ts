@@ -20,7 +20,7 @@ import {
   needsPoll,
   type TransferVerdict,
 } from "../../../../core/leadership/requested_transfer.ts";
-import { resign, successorForOlderLeader } from "../../../../core/leadership/resignation.ts";
+import { resign } from "../../../../core/leadership/resignation.ts";
 import type {
   LeadershipAction,
   LeadershipEvent,
@@ -36,12 +36,12 @@ import { claimedPriority } from "../../../../core/priority.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
 import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
-import { type PeerClient, reasonFor, type TransferRequest } from "../peers/peer_rpc.ts";
-import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import type { PeerClient, TransferRequest } from "../peers/peer_rpc.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import { deadlineOf } from "../state/engine.ts";
 import type { Connections } from "./connections.ts";
 import { hasAppliedEarlierTerms } from "./leader_work.ts";
-import { connectedMembers, hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";
+import { hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";
 import type { Moves } from "./moves.ts";
 import { poll } from "./poll.ts";
 import type { Transfers } from "./transfers.ts";
@@ -158,15 +158,6 @@ export class Leadership {
     }
   }
 
-  /** The request for a transfer, in the form that `leader` understands. */
-  requestFor(leader: NodeId, { reason, removed, to }: Required<Omit<TransferRequest, "type">>): TransferRequest {
-    const version = this.#parts.cluster.versionOf(leader);
-    const request: TransferRequest = { type: "Transfer", to, ...reasonFor(version, reason) };
-    if (removed.length === 0) return request;
-    if (supports(version, "transferWithout")) return { ...request, removed };
-    return { ...request, to: successorForOlderLeader(this.#view(), connectedMembers(this.#parts), removed) };
-  }
-
   /** Whether nothing has happened for a while that needed a decision: no write, no election and no late probe. */
   isAtRest(now: number): boolean {
     return now - this.#seen.at >= REST_AFTER_MS && this.#seen.hasLeader && this.#parts.delays.isIdle;
@@ -248,7 +239,7 @@ export class Leadership {
   }
 
   #act(action: LeadershipAction): Promise<unknown> | void {
-    const { cluster, engine, journal, logger, moves, probes, rpc, transfers } = this.#parts;
+    const { engine, journal, logger, moves, probes, rpc, transfers } = this.#parts;
     const { id, term } = engine.node;
     switch (action.type) {
       case "Resign":
@@ -269,16 +260,14 @@ export class Leadership {
           why: WHY_MOVED[reason],
         });
         moves.expect({ term, to: O.some(id), reason });
-        return rpc.ask(leader, { type: "Transfer", to: O.some(id), ...reasonFor(cluster.versionOf(leader), reason) });
+        return rpc.ask(leader, { type: "Transfer", to: O.some(id), reason });
       }
       case "Ignore":
         logger.log("warn", "Ignoring a slow leader, so that another one is elected", { leader: action.leader });
         moves.announce({ term, to: O.none, reason: action.reason });
         engine.deliver({ type: "ForgetLeader" }); // Requests then wait for the successor.
         return Promise.all(
-          action.allies.map((peer) =>
-            rpc.ask(peer, { type: "IgnoreLeader", term, ...reasonFor(cluster.versionOf(peer), action.reason) })
-          ),
+          action.allies.map((peer) => rpc.ask(peer, { type: "IgnoreLeader", term, reason: action.reason })),
         );
       case "TestSpeed":
         return this.#testSpeed(action);

@@ -11,7 +11,7 @@ import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
-import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
@@ -52,7 +52,7 @@ function isImpaired(parts: ViewParts): boolean {
 }
 
 export function leadershipView(parts: ViewParts, speedTests: LeadershipView["speedTests"]): LeadershipView {
-  const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes, system } = parts;
+  const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes } = parts;
   const now = clock.now();
   return {
     now,
@@ -73,7 +73,6 @@ export function leadershipView(parts: ViewParts, speedTests: LeadershipView["spe
     work: parts.leaderWork.measure(now),
     isTieBreaker: parts.settings.appVersion === TIE_BREAKER_APP_VERSION,
     isOnProbation: node.election.probationMs !== undefined,
-    hasLinkReports: supports(system.cluster.version, "linkReports"),
     pauses: pauses.latest,
     peers: probes.peers,
     speedTests,

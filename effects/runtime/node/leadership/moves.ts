@@ -5,7 +5,6 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { MoveReason } from "../../../../core/leadership/reasons.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { Move, PeerClient } from "../peers/peer_rpc.ts";
-import { supports } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 interface MovesParts extends NodeContext {
@@ -48,7 +47,7 @@ export class Moves {
     const { cluster, engine: { node }, rpc } = this.#parts;
     this.expect(move);
     for (const id of node.configuration.members) {
-      if (id !== node.id && supports(cluster.versionOf(id), "moveReasons")) void rpc.ask(id, { type: "Move", ...move });
+      if (id !== node.id && cluster.hasConnected(id)) void rpc.ask(id, { type: "Move", ...move });
     }
   }
 

@@ -4,13 +4,13 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { promptMs, recentMs } from "../../../../core/leadership/contact.ts";
+import { promptMs } from "../../../../core/leadership/contact.ts";
 import type { Poll, PollAnswer } from "../../../../core/leadership/view.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { RequestOptions } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
-import { type PeerProbes, PROBES_SINCE_MINOR } from "../peers/peer_probes.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 
@@ -56,12 +56,9 @@ export async function poll<A>(
 }
 
 async function probe(parts: PollParts, id: NodeId): Promise<PollAnswer | undefined> {
-  const { clock, cluster, engine: { node }, probes: { timing }, rpc } = parts;
+  const { cluster, engine: { node }, probes: { timing }, rpc } = parts;
   if (id === node.id) return { applied: node.applied, isStalled: node.election.status.stalled };
-  // An early release, or any peer on some custom transports, can only be heard.
-  if (!cluster.speaks(id, PROBES_SINCE_MINOR)) {
-    return clock.now() - cluster.heardAt(id) <= recentMs(timing) ? { applied: Infinity, isStalled: false } : undefined;
-  }
+  if (!cluster.hasConnected(id)) return undefined;
   const response = await rpc.ask(id, { type: "Probe" }, { timeoutMs: timing.electionMs });
   if (O.isNone(response) || E.isLeft(response.value)) return undefined;
   const { applied = Infinity, stalled = null } = response.value.right.report ?? {};

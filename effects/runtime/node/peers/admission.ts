@@ -18,8 +18,8 @@ import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import {
-  FEATURE_VERSIONS,
   isFormerMember,
+  MIN_PEER_VERSION,
   type SeenMember,
   SUPPORTED_VERSION,
   supports,
@@ -66,11 +66,6 @@ export class ClusterGuard {
   readonly counters = { peersRefused: 0 };
   /** Set before the transport opens. */
   observer: HandshakeObserver | undefined;
-  /**
-   * Whether this new leader will raise the cluster version as soon as it has applied the earlier terms' entries. Commands
-   * must wait, or a new cluster whose first leader failed would run them without its features. `RecordUpdates` sets it.
-   */
-  isVersionDue = false;
   /** Whether this node compares sampled marks with its peers. `Marks` sets it before the transport opens. */
   hasSamples = false;
   readonly #parts: ClusterGuardParts;
@@ -98,9 +93,9 @@ export class ClusterGuard {
     return this.local.metadata.lineage.epoch;
   }
 
-  /** The highest cluster version that a node supports, or 0 if it has not connected. */
-  versionOf(id: NodeId): number {
-    return this.versionsOf(id)?.version ?? 0;
+  /** Whether a peer has been admitted since this node started. It may be disconnected now. */
+  hasConnected(id: NodeId): boolean {
+    return this.#contacts.has(id);
   }
 
   /** The versions that a node reported at its last handshake. */
@@ -121,11 +116,6 @@ export class ClusterGuard {
     return this.#contacts.get(id)?.peer.profile?.hasSamples === true;
   }
 
-  /** Whether a peer has connected with at least this minor version of the handshake. */
-  speaks(id: NodeId, minor: number): boolean {
-    return (this.#contacts.get(id)?.peer.minor ?? 0) >= minor;
-  }
-
   /** When the last message from a peer arrived, on the monotonic clock. */
   heardAt(id: NodeId): number {
     return this.#contacts.get(id)?.heardAt ?? -Infinity;
@@ -136,13 +126,12 @@ export class ClusterGuard {
     this.local.noteDurable(id, index);
   }
 
-  /** Whether the leader may write timestamps. Once this returns true, peers that cannot read them are refused. */
-  mayStamp(): boolean {
-    if (supports(this.local.view.minVersion, "logTime")) return true;
-    if (this.seenMembers().some(({ version }) => !supports(version, "logTime"))) return false;
-    this.local.require(FEATURE_VERSIONS.logTime);
-    this.#reviewAll();
-    return true;
+  /**
+   * Whether this node may propose commands. Until the log has a version that this release works with, a leader of 0.15.0
+   * could pass them on to a member that cannot read them.
+   */
+  get mayPropose(): boolean {
+    return this.local.loggedVersion >= MIN_PEER_VERSION;
   }
 
   profile(to: NodeId): string {
@@ -151,14 +140,8 @@ export class ClusterGuard {
       ...this.local.profile(to, this.#refusedTokens.get(to)),
       ephemeralExpect,
       hasSamples: this.hasSamples || undefined,
-      ...this.#declarationTo(to),
+      ...this.observer?.declarationTo(to),
     });
-  }
-
-  /** The first handshake precedes the peer's version. An older release skips the fields there. */
-  #declarationTo(id: NodeId): Pick<Profile, "presence" | "roster"> | undefined {
-    const version = this.versionsOf(id)?.version ?? SUPPORTED_VERSION;
-    return supports(version, "presence") ? this.observer?.declarationTo(id) : undefined;
   }
 
   #noteDeclaration({ id, profile }: Peer): void {
@@ -231,6 +214,7 @@ export class ClusterGuard {
   recordChanged(): void {
     const before = this.local.metadata.peers;
     this.local.applyRecord();
+    this.#parts.engine.wake(); // writes may be waiting for `mayPropose`
     for (const id of before.keys()) if (!this.local.metadata.peers.has(id)) this.#parts.network.forget(id);
     const { clock, network, system } = this.#parts;
     for (const [id, { heardAt, refusal }] of this.#contacts) {
@@ -246,7 +230,7 @@ export class ClusterGuard {
     const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
     const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack}`;
     for (const [id, contact] of this.#contacts) {
-      const summary = `${common} ${JSON.stringify(this.#declarationTo(id))}`;
+      const summary = `${common} ${JSON.stringify(this.observer?.declarationTo(id))}`;
       if (contact.sentProfile !== summary) void this.#sendProfile(contact, summary);
     }
   }
@@ -366,7 +350,7 @@ export class ClusterGuard {
   async #sendProfile(contact: Contact, summary: string): Promise<void> {
     const { network, rpc } = this.#parts;
     const { id } = contact.peer;
-    if (!supports(contact.peer.version, "record") || !network.isConnected(id)) return;
+    if (!network.isConnected(id)) return;
     contact.sentProfile = summary;
     const response = await rpc.ask(id, { type: "Profile", profile: this.profile(id) });
     if (O.isNone(response) || E.isLeft(response.value)) contact.sentProfile = "";

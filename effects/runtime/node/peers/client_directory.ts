@@ -11,9 +11,6 @@ import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
 import type { ClientAddresses, LeaderInfo } from "../contract/raft_node.ts";
 
-/** The first handshake minor version that supports the `Clients` request. */
-const CLIENTS_SINCE_MINOR = 2;
-
 interface ClientDirectoryParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly network: PeerNetwork;
@@ -79,7 +76,7 @@ export class ClientDirectory {
     const encoded = JSON.stringify(addresses);
     for (const id of node.configuration.members) {
       const sent = this.#sent.get(id) ?? NO_ADDRESSES;
-      if (id === node.id || sent === encoded || !cluster.speaks(id, CLIENTS_SINCE_MINOR)) continue;
+      if (id === node.id || sent === encoded || !cluster.hasConnected(id)) continue;
       if (network.isConnected(id)) void this.#report(id, addresses, encoded);
     }
   }

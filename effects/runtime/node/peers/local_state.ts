@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { type LocalView, rolledBack } from "../../../../core/forming/admission.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
-import { FEATURE_VERSIONS, isFormerMember, isRelatedName, SUPPORTED_VERSION } from "../state/cluster_record.ts";
+import { isFormerMember, isRelatedName, MIN_PEER_VERSION, SUPPORTED_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
 import { encodeMetadata, type NodeMetadata, saveMetadata, withPeer, withRecord } from "../state/metadata.ts";
@@ -53,9 +53,14 @@ export class LocalState {
     return this.#metadata.name ?? this.#parts.identity.cluster;
   }
 
-  /** The cluster version. A log that predates the record shows its version only by having timestamps. */
+  /** The highest cluster version that this node has applied. */
   get version(): number {
-    return Math.max(this.#metadata.version, this.#parts.system.time.now > 0 ? FEATURE_VERSIONS.logTime : 0);
+    return this.#metadata.version;
+  }
+
+  /** The cluster version that this node has applied, or has proposed as leader. Its later entries may rely on it. */
+  get loggedVersion(): number {
+    return Math.max(this.version, this.#proposed.version);
   }
 
   /** Whether this node has never had a log entry or a snapshot. */
@@ -79,7 +84,7 @@ export class LocalState {
       members: node.configuration.members,
       applied: applier.index,
       isEmpty: this.isEmpty,
-      minVersion: Math.max(this.version, this.#proposed.version),
+      minVersion: Math.max(this.loggedVersion, MIN_PEER_VERSION),
       minAppVersion: Math.max(this.#metadata.appVersion, this.#proposed.appVersion),
     };
   }

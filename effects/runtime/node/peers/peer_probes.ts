@@ -19,9 +19,8 @@ import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../../base/clock/clock.ts";
 import { DateJumps } from "../../../base/clock/date_jumps.ts";
-import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
 import type { ClusterGuard } from "./admission.ts";
-import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
@@ -35,8 +34,6 @@ interface PeerProbesParts extends NodeContext {
   readonly rpc: PeerClient;
 }
 
-/** The first minor version of the handshake that supports `Probe`. */
-export const PROBES_SINCE_MINOR = 3;
 /** A tick or heartbeat may come this much early. Waiting for the next one would cost a keepalive. */
 const JITTER_MS = 20;
 /** After this silence, the timers that follow the loss of a member have run out, so it need not be checked on every tick. */
@@ -125,7 +122,7 @@ export class PeerProbes {
   /** Probes a peer at once. Resolves when the probe has ended. */
   async probeNow(id: NodeId): Promise<void> {
     const { clock, cluster } = this.#parts;
-    if (cluster.speaks(id, STAMPS_SINCE_MINOR)) await this.#probe(id, this.#peer(id), clock.now());
+    if (cluster.hasConnected(id)) await this.#probe(id, this.#peer(id), clock.now());
   }
 
   isInboundOpen(id: NodeId): boolean {
@@ -163,10 +160,9 @@ export class PeerProbes {
     return this.#peers.get(id)?.trips.findLast(({ ms }) => ms !== null && ms < Infinity)?.sentAt ?? -Infinity;
   }
 
-  /** The links for this node's own report, once every member reads them. */
+  /** The links for this node's own report. */
   links(): ProbeReport["links"] {
-    const { clock, engine: { node }, pauses, system } = this.#parts;
-    if (!supports(system.cluster.version, "linkReports")) return undefined;
+    const { clock, engine: { node }, pauses } = this.#parts;
     const prober = { now: clock.now(), timing: this.timing, pauses: pauses.latest };
     const others = node.configuration.members.filter((id) => id !== node.id);
     return new Map(others.map((id) => [id, linkOf(this.#peers.get(id)?.trips, prober)]));
@@ -184,10 +180,7 @@ export class PeerProbes {
 
   /** The length of a peer's promise, or 0 while it is unknown. */
   #promiseMs(id: NodeId): number {
-    const { cluster, engine: { node: { options: { promiseMs = 0 } } } } = this.#parts;
-    if (this.#peers.get(id)?.isPromiseVoid) return 0;
-    // Older releases report nothing, and late ticks can halve their promise. They must use this node's timeout.
-    return cluster.speaks(id, PROBES_SINCE_MINOR) ? this.reportOf(id)?.promiseMs ?? 0 : promiseMs / 2;
+    return this.#peers.get(id)?.isPromiseVoid ? 0 : this.reportOf(id)?.promiseMs ?? 0;
   }
 
   /** Reports any change of a peer's condition to the reducer. */
@@ -251,15 +244,12 @@ export class PeerProbes {
 
   /** The estimated dates of the voters whose clocks are known, including this node's. */
   voterDates({ date: ownDate, now }: Instant): readonly number[] {
-    const { cluster, engine: { node } } = this.#parts;
+    const { engine: { node } } = this.#parts;
     const dates: number[] = [];
     for (const id of node.configuration.voters) {
       const sample = this.#peers.get(id)?.sample;
       if (sample !== undefined) dates.push(estimateDate(sample, now, ownDate));
-      // Waiting for a peer that cannot report its date would block writes forever.
-      else if (id === node.id || (this.lastContactMs(id) !== undefined && !cluster.speaks(id, STAMPS_SINCE_MINOR))) {
-        dates.push(ownDate);
-      }
+      else if (id === node.id) dates.push(ownDate);
     }
     return dates;
   }
@@ -312,7 +302,7 @@ export class PeerProbes {
       if (id === self) continue;
       const promiseMs = this.#promiseMs(id);
       this.#report(id, promiseMs, now);
-      if (!cluster.speaks(id, STAMPS_SINCE_MINOR)) continue;
+      if (!cluster.hasConnected(id)) continue;
       const peer = this.#peer(id);
       if (now - (peer.sample?.receivedAt ?? now) > 2.5 * this.timing.timeoutMs) peer.sample = undefined;
       // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
@@ -335,11 +325,10 @@ export class PeerProbes {
     const { clock, cluster, engine, network, rpc } = this.#parts;
     const number = ++this.#probeCount;
     peer.probeAt = sentAt + this.#directions.probeIntervalMs - JITTER_MS;
-    const type = cluster.speaks(id, PROBES_SINCE_MINOR) ? "Probe" : "Date";
     const sentBytes = network.sentBytes(id);
     const trip: Writable<Trip> = { sentAt, backlogBytes: sentBytes - peer.confirmedBytes, ms: null, isLost: false };
     peer.trips = withTrip(peer.trips, trip, this.timing);
-    const response = await rpc.ask(id, { type }, { timeoutMs: this.timing.timeoutMs });
+    const response = await rpc.ask(id, { type: "Probe" }, { timeoutMs: this.timing.timeoutMs });
     const isAnswered = O.isSome(response) && E.isRight(response.value);
     trip.ms = isAnswered ? clock.now() - sentAt : Infinity;
     trip.isLost = !isAnswered && cluster.heardAt(id) > sentAt;

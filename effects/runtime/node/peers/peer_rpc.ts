@@ -28,7 +28,6 @@ import { REJECT_REASON_CODES } from "../../../wire/names.ts";
 import { readOption, writeOption } from "../../../wire/option.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { supports } from "../state/cluster_record.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type {
@@ -450,11 +449,6 @@ function readReason(reader: Reader): Required<Reasoned> {
   const reason = reader.string();
   if (!/^\w{1,64}$/.test(reason)) throw reader.failure("a reason that is not a name");
   return { reason };
-}
-
-/** The field for a request to a peer of cluster version `version`. An older release could not decode it. */
-export function reasonFor(version: number | undefined, reason: string): Reasoned {
-  return supports(version, "moveReasons") ? { reason } : {};
 }
 
 function writeChanges(writer: Writer, { add, learners, promote = [], remove = [] }: MemberChanges): void {

@@ -4,13 +4,13 @@ import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
 import { randomName } from "../../../base/random/random.ts";
+import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
 import {
   isRedeclared,
   memberChange,
+  MIN_PEER_VERSION,
   planUpdate,
-  raisesVersion,
   SUPPORTED_VERSION,
-  supports,
 } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { ClusterGuard } from "./admission.ts";
@@ -23,17 +23,20 @@ export interface StateReader {
 interface RecordUpdatesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly commands: StateReader;
+  readonly machine: object;
 }
 
 export class RecordUpdates {
   readonly #parts: RecordUpdatesParts;
+  /** The version to which this node raises the cluster, once every member supports it. */
+  readonly #maxVersion: number;
   #versionHolds: readonly VersionHold[] = [];
   #appVersionHolds: readonly VersionHold[] = [];
-  /** The last term in which this node proposed an update of the record. */
-  #updatedTerm = 0;
 
   constructor(parts: RecordUpdatesParts) {
     this.#parts = parts;
+    // Other clusters need nothing newer, and the workers of a job must be able to share a directory with those of 0.15.0.
+    this.#maxVersion = adapterHooksOf(parts.machine) === undefined ? MIN_PEER_VERSION : SUPPORTED_VERSION;
   }
 
   /**
@@ -41,10 +44,9 @@ export class RecordUpdates {
    * rollout must not complete between the removal and the addition. Followers note it too, since they may lead by then.
    */
   noteJoiner(joiner: { readonly version?: number; readonly appVersion?: number }): void {
-    const { clock, cluster } = this.#parts;
+    const { clock } = this.#parts;
     const now = clock.now();
-    // A node that states no version is of an earlier release. A new cluster does not wait for it (see `planUpdate`).
-    const { appVersion, version = supports(cluster.version, "record") ? cluster.version : undefined } = joiner;
+    const { appVersion, version } = joiner;
     this.#versionHolds = withJoiner(this.#versionHolds, version, now);
     this.#appVersionHolds = withJoiner(this.#appVersionHolds, appVersion, now);
   }
@@ -56,35 +58,29 @@ export class RecordUpdates {
   proposeIfDue(): void {
     const { clock, cluster, commands, engine, settings: { random }, system } = this.#parts;
     const { node } = engine;
-    cluster.isVersionDue = false;
     if (node.role !== "leader" || this.#isRecordComplete() || isJoint(node.configuration)) return;
+    if (node.own.pendingConfIndex > node.applied) return;
     const { origin } = cluster.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
-    const maxVersion = Math.min(...heldVersions(this.#versionHolds, clock.now()));
+    const maxVersion = Math.min(this.#maxVersion, ...heldVersions(this.#versionHolds, clock.now()));
     const members = cluster.seenMembers().map((member) => ({
       ...member,
       version: Math.min(member.version, maxVersion),
     }));
-    if (node.own.pendingConfIndex > node.applied) {
-      cluster.isVersionDue = this.#updatedTerm < node.term && raisesVersion(system.cluster, members);
-      return;
-    }
     const { appVersion } = system.cluster;
     const isHeld = members.every((one) => one.appVersion > appVersion) &&
       commands.canReadState?.() === false;
     const heldAppVersions = isHeld ? [appVersion] : heldVersions(this.#appVersionHolds, clock.now());
     const update = planUpdate(system.cluster, members, newLineage, heldAppVersions);
     if (update === null) return;
-    this.#updatedTerm = node.term;
-    const version = update.version ?? system.cluster.version;
-    cluster.local.require(version, update.appVersion);
-    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update, version))]);
+    cluster.local.require(update.version ?? system.cluster.version, update.appVersion);
+    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
   }
 
   /** Whether no peer could make an update due. A version never rises above that of the leader, if it is a member. */
   #isRecordComplete(): boolean {
     const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
-    return cluster.version >= SUPPORTED_VERSION && cluster.appVersion >= settings.appVersion &&
+    return cluster.version >= this.#maxVersion && cluster.appVersion >= settings.appVersion &&
       cluster.lineage.id !== null && members.includes(id) &&
       members.every((member) =>
         cluster.incarnations.has(member) && !isRedeclared(cluster, member, this.#parts.cluster.expectOf(member))

@@ -1,7 +1,8 @@
-// Words why a peer is refused. Older releases recognize a refusal by this text (`transport/refusal.ts`).
+// Words why a peer is refused.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Refusal } from "../../../../core/forming/admission.ts";
 import type { VersionGap } from "../../../../core/forming/reasons.ts";
+import { MIN_PEER_VERSION } from "../state/cluster_record.ts";
 
 const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
 
@@ -25,6 +26,11 @@ export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
 }
 
 export function describeGap({ actual, kind, required }: VersionGap): string {
+  if (kind === "cluster" && actual < MIN_PEER_VERSION) {
+    return `supports cluster version ${actual}, but this release requires ${MIN_PEER_VERSION}. Upgrade every node to ` +
+      `0.15.0 first, and wait until \`clusterVersion\` is ${MIN_PEER_VERSION}. A custom transport must pass on ` +
+      "`minor` and `profile`";
+  }
   return `supports ${kind} version ${actual}, but the cluster requires ${required}. Upgrade the node`;
 }
 

@@ -32,7 +32,6 @@ import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
 import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
-import { supports } from "../state/cluster_record.ts";
 import { discardOf, diskOf } from "../contract/disk_reserve.ts";
 import { borrowedBytes, neededSpaceAlarm, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
@@ -248,7 +247,7 @@ export class DiskWatch {
 
   /** Describes the members' disks to `core/disk`. */
   observe(): DiskObservation {
-    const { clock, engine: { node: { applied, commit, configuration, id: self, lead } }, probes, system } = this.#parts;
+    const { clock, engine: { node: { applied, commit, configuration, id: self, lead } }, probes } = this.#parts;
     const now = clock.now();
     const reports = new Map<NodeId, MemberReport>();
     for (const id of configuration.members) {
@@ -268,7 +267,6 @@ export class DiskWatch {
       leader: O.toNullable(lead),
       stateBytes: this.stateBytes,
       writtenBytes: this.#writtenBytes,
-      mayExcuse: supports(system.cluster.version, "fullMinority"),
     };
   }
 

@@ -9,7 +9,6 @@ import { readEntryId, writeEntryId } from "../../../wire/entry.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { encode, type Writer } from "../../../wire/writer.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
-import { supports } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 
@@ -44,11 +43,9 @@ export interface PeerParts extends NodeContext {
 /** The delay before a repair asks again. */
 export const RETRY_MS = 500;
 
-/** The other members that understand integrity requests. */
+/** The other members that have connected. */
 export function peersOf({ cluster, engine: { node } }: PeerParts): readonly NodeId[] {
-  return node.configuration.members.filter((id) =>
-    id !== node.id && supports(cluster.versionOf(id), "integrityChecks")
-  );
+  return node.configuration.members.filter((id) => id !== node.id && cluster.hasConnected(id));
 }
 
 const TIMEOUT_MS = 3000;

@@ -7,7 +7,6 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../../core/entry.ts";
 import { readEntries } from "../../../wire/entry.ts";
 import { decode } from "../../../wire/reader.ts";
-import { supports } from "../state/cluster_record.ts";
 import { ask, type PeerParts, RETRY_MS } from "./integrity_requests.ts";
 
 const MAX_ENTRIES_BYTES = 1 << 20;
@@ -69,7 +68,7 @@ export class LogRepair {
     if (own.length > 0) return [node.id, own];
     // With its log, the node may have lost the entries that added the current members.
     const known = new Set([...node.configuration.members, ...cluster.local.metadata.peers.keys()]);
-    const peers = [...known].filter((id) => id !== node.id && supports(cluster.versionOf(id), "entryRepair"));
+    const peers = [...known].filter((id) => id !== node.id && cluster.hasConnected(id));
     const answers = peers.map(async (id) => {
       const response = await ask(this.#parts, id, { type: "Entries", first });
       const entries = response === null ? [] : E.getOrElse((): readonly Entry[] => [])(decode(response, readEntries));

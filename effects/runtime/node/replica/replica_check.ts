@@ -9,7 +9,7 @@ import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts
 import { reasonOf } from "../../../base/problem.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
-import { SUPPORTED_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { MIN_PEER_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import { replyDigest } from "./digest.ts";
 import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
@@ -58,7 +58,7 @@ export class ReplicaCheck {
   get #scheme(): string {
     const { cluster, machine, settings } = this.#parts;
     const { appVersion } = settings.appVersion === TIE_BREAKER_APP_VERSION ? cluster.local.metadata : settings;
-    return `${machine.digest === undefined ? "replies" : "state"} ${SUPPORTED_VERSION}/${appVersion}`;
+    return `${machine.digest === undefined ? "replies" : "state"} ${MIN_PEER_VERSION}/${appVersion}`;
   }
 
   /** The response to a peer's `Digests` request. */

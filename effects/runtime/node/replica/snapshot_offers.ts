@@ -16,14 +16,14 @@ import type { InstallSnapshot } from "../../../../core/message.ts";
 import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
 import type { Durability } from "../../../machine/state_machine.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
-import { type PeerProbes, PROBES_SINCE_MINOR } from "../peers/peer_probes.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { ApplyProgress } from "./apply.ts";
 import type { DiskWatch } from "./disk_space.ts";
 
 interface SnapshotOffersParts extends NodeContext {
   readonly applier: ApplyProgress;
-  readonly cluster: Pick<ClusterGuard, "speaks">;
+  readonly cluster: Pick<ClusterGuard, "hasConnected">;
   readonly disk: DiskWatch;
   readonly machine: { readonly durability?: Durability };
   readonly probes: PeerProbes;
@@ -99,7 +99,7 @@ export class SnapshotOffers {
       isApplying: firstApplied.has(id) && probes.lastReportOf(id)?.isApplying === true,
       match: node.own.progress[position].match,
       offered: this.#offerTo(id)?.message.snapshot.index ?? 0,
-      isReportDue: probes.reportOf(id) === undefined && cluster.speaks(id, PROBES_SINCE_MINOR),
+      isReportDue: probes.reportOf(id) === undefined && cluster.hasConnected(id),
     };
     return isStranded(member, { compacted: node.log.snapshot.index, inherited, ...this.#sizes });
   }

@@ -147,7 +147,7 @@ export class SnapshotRoom {
     if (discard === undefined || (applier.corruption !== null && !isOutdated) || applier.isRestoring) return false;
     // The log does not continue from an outdated state, so none of its entries depend on that state.
     const lastIndex = isOutdated ? applier.awaitedIndex - 1 : log.lastIndex;
-    if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex, isOutdated })) return false;
+    if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex })) return false;
     logger.log("warn", "Deleting this node's outdated state, because the leader's snapshot does not fit beside it", {
       applied: applier.index,
       index,

@@ -2,7 +2,6 @@
 // waits until this node has applied that index and expired what was due (`time.ts`), and then queries the local state machine.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { LeaseRead, Ticket, WitnessedRead } from "../../../../core/message.ts";
@@ -10,7 +9,6 @@ import type { ReadReady, Rejected } from "../../../../core/outbox.ts";
 import { mayServeReads } from "../../../../core/read_index.ts";
 import { type Clock, turnTime } from "../../../base/clock/clock.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
-import { supports } from "../state/cluster_record.ts";
 import { deadlineOf, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { LeaseClock } from "./lease.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
@@ -102,16 +100,14 @@ export class Reads {
   }
 
   async #askLeader(leader: NodeId): Promise<ReadIndexResult> {
-    const { engine: { node: { id, term } }, expiry, rpc, settings, system } = this.#parts;
-    const witness = supports(system.cluster.version, "readWitness") ? { id, term } : undefined;
+    const { engine: { node: { id, term } }, rpc, settings } = this.#parts;
+    const request = { type: "ReadPoint", witness: { id, term } } as const;
     // The timeout is short because later reads queue behind this request, and a retry is harmless.
-    const type = expiry.isCheckedByReader ? "ReadPoint" : "Read";
-    const response = await rpc.ask(leader, { type, witness }, { timeoutMs: settings.electionMs });
-    if (O.isNone(response)) return E.left("NoLeader");
-    return pipe(response.value, E.map((point) => typeof point === "number" ? { index: point, time: 0 } : point));
+    const response = await rpc.ask(leader, request, { timeoutMs: settings.electionMs });
+    return O.isNone(response) ? E.left("NoLeader") : response.value;
   }
 
-  /** Checks for expired state on behalf of an older follower, and resolves with the index that it must apply. */
+  /** Checks for expired state on behalf of a follower of 0.15.0 that still replays its log, and resolves with the index that it must apply. */
   async forOlderFollower(point: ReadPoint): Promise<Either<WhyRejected, number>> {
     if (point.time === 0) return E.right(point.index);
     const { applier, identity, settings } = this.#parts;

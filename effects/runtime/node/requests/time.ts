@@ -8,9 +8,7 @@ import { type Instant, instantOf } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import { retentionOf } from "../../session/sessions.ts";
 import { isStamped, type Retention, writeStamp } from "../../session/stamp.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
-import { supports } from "../state/cluster_record.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
@@ -164,12 +162,9 @@ export function nextLogTime(date: number, previous: number, elapsedMs: number): 
 // ---- Timestamps ----
 // Writes time into the log (`session/log_time.ts`). A leader prefixes the first entry of a batch with a timestamp, and
 // appends a bare timestamp when something expires while nobody writes.
-//
-// A release that cannot decode a timestamp would stop, so each format is used only once every member supports it.
 
 interface StampingParts extends NodeContext {
   readonly applier: ApplyProgress;
-  readonly cluster: ClusterGuard;
   readonly time: ClusterClock;
 }
 
@@ -197,17 +192,12 @@ export class Stamping {
     return this.#parts.time.isKnown;
   }
 
-  /** Whether every member can decode extended timestamps, which a reset needs. */
-  get canReset(): boolean {
-    return supports(this.#parts.cluster.version, "timeReset");
-  }
-
   /** Returns `entries` with a timestamp on the first command, unless the previous timestamp is recent enough. */
   stamp(entries: readonly Proposal[]): readonly Proposal[] {
     const now = this.#parts.time.now();
     if (now < this.#submitted() + RESOLUTION_MS) return entries;
     const at = entries.findIndex((entry) => !isConfChange(entry) && entry.data.length > 0);
-    if (at < 0 || isStamped(entries[at].data) || !(this.hasBegun || this.#parts.cluster.mayStamp())) return entries;
+    if (at < 0 || isStamped(entries[at].data)) return entries;
     return entries.with(at, this.#stamped(now, entries[at].data));
   }
 
@@ -234,7 +224,6 @@ export class Stamping {
     const { engine, system: { time: logTime }, time } = this.#parts;
     const date = time.date();
     if (engine.node.role !== "leader" || date === null) return Promise.resolve(E.left("NoLeader"));
-    if (!this.canReset) return Promise.resolve(E.left("InvalidRequest"));
     const stamp = writeStamp({ time: date, resets: logTime.resets + 1, ...this.#retention }, NO_BYTES);
     return new Promise((resolve) => engine.append([proposal(stamp)], resolve));
   }
@@ -253,11 +242,10 @@ export class Stamping {
 
   #stamped(time: number, data: Bytes): Proposal {
     const { engine, system: { time: { resets } } } = this.#parts;
-    const retention = this.#retention;
     this.#last = { time, term: engine.node.term, resets };
     return proposal(
       writeStamp(
-        resets > 0 || this.canReset ? { time, resets, ...retention } : { time, rememberMs: retention.rememberMs },
+        { time, resets, ...this.#retention },
         data,
       ),
     );
@@ -313,16 +301,11 @@ export class ExpiryBarrier {
     const target = isAhead ? time.now() : requiredTime;
     if (this.#covers(target)) return true;
     if (node.role === "leader") stamping.advanceTo(target);
-    else if (O.isSome(node.lead) && target > this.#requested && this.isCheckedByReader) {
+    else if (O.isSome(node.lead) && target > this.#requested) {
       this.#requested = target;
       void rpc.ask(node.lead.value, { type: "AdvanceTime", time: target });
     }
     return false;
-  }
-
-  /** Whether followers check for expired state themselves. Older releases leave that to the leader. */
-  get isCheckedByReader(): boolean {
-    return supports(this.#parts.system.cluster.version, "readPoints");
   }
 
   /** Allows the request for a timestamp to be repeated, since it may have been lost. */

@@ -11,7 +11,6 @@ import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/en
 import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
-import { supports } from "../state/cluster_record.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
 import { diskUseIn } from "../contract/disk_reserve.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
@@ -139,10 +138,10 @@ export class WriteQueue<Command, Reply> {
     const { arrivals, requests, system } = this.#parts;
     const encoded = this.encodeIfFits(command);
     if (E.isLeft(encoded)) return Promise.resolve(encoded);
-    const keyed = { type: "Keyed", key: key, command: encoded.right } as const;
+    const keyed = { type: "Keyed", key, command: encoded.right } as const;
     const deadline = deadlineOf(this.#clock, options, requests.timeoutMs);
     const attempt = async (arrival: LocalArrival, options: RequestOptions): Promise<Either<ProposeError, Reply>> => {
-      const data = encodeEnvelope(supports(system.cluster.version, "keyArrival") ? { ...keyed, arrival } : keyed);
+      const data = encodeEnvelope({ ...keyed, arrival });
       const result = await this.add(proposal(data), options, replyOf);
       const isExpired = E.isLeft(result) && result.left.type === "Rejected" && result.left.reason === "SessionExpired";
       if (!isExpired || !system.sessions.remembersAttemptsOf(arrival.age)) return result;

@@ -30,7 +30,6 @@ import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { entryTagger } from "../../session/envelope.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
-import { supports } from "../state/cluster_record.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { type AppendResult, type Engine, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
@@ -218,7 +217,7 @@ export class Writes<Command, Reply> {
 
   /** A new leader appends commands only once it knows the time and has raised the cluster version. */
   #mayAppendCommands(): boolean {
-    return this.#parts.stamping.knowsTime && !this.#parts.cluster.isVersionDue;
+    return this.#parts.stamping.knowsTime && this.#parts.cluster.mayPropose;
   }
 
   /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
@@ -231,7 +230,7 @@ export class Writes<Command, Reply> {
 
   /** To keep each client's writes in order, the queue waits for proposals of earlier terms, which may need a retry. */
   #maySubmitQueue(term: number): boolean {
-    return !this.#parts.queue.isEmpty && !this.#appended.hasUnresolvedBefore(term) &&
+    return !this.#parts.queue.isEmpty && this.#parts.cluster.mayPropose && !this.#appended.hasUnresolvedBefore(term) &&
       !this.#forwarded.hasUnresolvedBefore(term);
   }
 
@@ -312,9 +311,9 @@ export class Writes<Command, Reply> {
 
   async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
     if (batch.length === 0) return;
-    const { clock, engine, rpc, settings: { tracer }, system } = this.#parts;
+    const { clock, engine, rpc, settings: { tracer } } = this.#parts;
     const entries = batch.map((pending) => pending.proposal);
-    const tagged = supports(system.cluster.version, "forwardTag") ? this.#tag(entries[0].data) : null;
+    const tagged = this.#tag(entries[0].data);
     if (tagged !== null) entries[0] = proposal(tagged);
     const [id, request] = [rpc.newId(), { type: "Propose", term: engine.node.term, proposals: entries } as const];
     const send = () => rpc.ask(leader, request, {}, id);

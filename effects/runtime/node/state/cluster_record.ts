@@ -32,71 +32,37 @@ import { Writer } from "../../../wire/writer.ts";
 /** The original log format. */
 export const BASE_VERSION = 1;
 
+/** The oldest cluster version whose nodes this release works with. It writes nothing in the formats of earlier ones. */
+export const MIN_PEER_VERSION = 8;
+
 /**
- * The cluster version that introduced each gated feature. Anything new in the log or between peers needs a row here,
- * and its tests in tests/compat/features.
+ * The cluster version that introduced each feature. Anything new in the log or between peers needs a row here, and its
+ * tests in tests/compat/features. The rows up to `MIN_PEER_VERSION` decide only what stored entries mean, because a replay
+ * passes through the earlier versions.
  */
 export const FEATURE_VERSIONS = {
-  /** Leader timestamps in the log, recorded incarnations, and joining by discovery. */
-  logTime: 2,
-  /** The cluster record, with its cluster id, application version and removed members, and peers' profiles. */
+  /** The cluster record, with its cluster id, application version and removed members. */
   record: 3,
-  /** The `force` flag of a forwarded membership change. */
-  forcedChange: 3,
-  /** Peer requests that compare the replicas' digests. */
+  /** Replicas have the same digest at the same index. */
   integrityChecks: 3,
-  /** A follower's read request names its term, so that it counts toward the leader's quorum. */
-  readWitness: 3,
-  /** Extended timestamps, which can set the log's time back. */
-  timeReset: 3,
-  /** A tag by which a follower recognizes its forwarded entries in the log. */
-  forwardTag: 3,
-  /** RaftKV's `Run` entries, which hold Redis commands. */
   kvEngine: 3,
-  /** The commands of `replicate` that hold changes instead of actions, and the fence base of `runOnLeader`. */
+  /** The commands of `replicate` that hold changes instead of actions. */
   storeChanges: 4,
-  /** The peer request for entries that replace a damaged part of the log. */
-  entryRepair: 4,
-  /** `Run` entries that store RaftKV's limits. */
   kvLimits: 4,
-  /** The tickets that keep RaftKV's blocked clients in order across nodes. */
   kvTickets: 4,
-  /** The arrival time of a command with an idempotency key. */
-  keyArrival: 5,
-  /** The `CommitNotice` message. */
-  commitNotice: 5,
-  /** Objects without a prototype in the state of `replicate`. */
   bareObjects: 5,
-  /** The fence of `runOnLeader` that survives a restore. */
   datedFence: 5,
-  /** RaftKV's separate script cache for read-only clients. */
   kvGuestScripts: 5,
-  /** RaftKV's restricted scripts on a full disk. */
   kvFullDiskScripts: 5,
-  /** RaftKV's higher default memory limit. */
   kvMemoryDefault: 5,
-  /** A commit of `replicate` that keeps its writer's place in the queue of turns. */
   keptTurns: 6,
-  /** Heartbeats that waive the lease, so that followers make no promise. */
-  leaseWaiver: 6,
-  /** The peer requests with which a follower, instead of the leader, checks for expired state before a read. */
-  readPoints: 6,
-  /** The round trips in a probe's report, and the requests with which followers recognize and ignore a slow leader. */
-  linkReports: 6,
-  /** Writes continue while a minority's disks are full, because those voters stop taking entries. */
-  fullMinority: 6,
-  /** The disk allowance of RaftKV's calls. */
   kvDiskAllowance: 6,
-  /** The ephemeral members in the cluster record, and the commits of `replicate` that forget former ones. */
+  /** The ephemeral members in the cluster record. */
   ephemeralMembers: 7,
-  /** The peer requests that carry the reason for a move of leadership. */
-  moveReasons: 7,
-  /** A request for a transfer names the voters that are about to be removed. */
-  transferWithout: 8,
-  /** Heartbeats that ask for a promise which ends with the connection. */
-  shortPromises: 8,
-  /** The presence and the roster in a profile, and voters that await their next promotion after a joint change. */
+  /** Voters that await their next promotion after a joint change. */
   presence: 8,
+  /** The exact encoding of the values of `stateMachineOf`. Only a cluster of such a machine rises to this version. */
+  exactValues: 9,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
@@ -105,10 +71,7 @@ export type Feature = keyof typeof FEATURE_VERSIONS;
 /** The highest cluster version that this build supports. */
 export const SUPPORTED_VERSION: number = Math.max(...Object.values(FEATURE_VERSIONS));
 
-/**
- * Whether `version` includes `feature`. Pass the cluster's version for anything in the log, and the receiver's version
- * for a message to one peer. An unknown version includes nothing.
- */
+/** Whether `version` includes `feature`. An unknown version includes nothing. */
 export function supports(version: number | undefined, feature: Feature): boolean {
   return version !== undefined && version >= FEATURE_VERSIONS[feature];
 }
@@ -246,41 +209,31 @@ export function planUpdate(
   newLineage: () => Lineage,
   joiningAppVersions: readonly number[] = [],
 ): RecordUpdate | null {
-  const version = commonVersion(record, members);
+  // A member that is down does not hold the version below the minimum, because this node would refuse it anyway.
+  const version = Math.max(MIN_PEER_VERSION, Math.min(...members.map((member) => member.version)));
   const appVersion = Math.min(...members.map((member) => member.appVersion), ...joiningAppVersions);
   const hasApplication = members.some((member) => member.appVersion !== TIE_BREAKER_APP_VERSION);
   const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));
-  const hasRecord = supports(version, "record");
   const ephemeral = new Map(
     members.flatMap(({ ephemeralExpect: expect, id }) => isRedeclared(record, id, expect) ? [[id, expect]] : []),
   );
   const update: RecordUpdate = {
-    ...supports(version, "ephemeralMembers") && ephemeral.size > 0 ? { ephemeral } : {},
-    ...hasRecord && record.lineage.id === null ? { lineage: newLineage() } : {},
-    ...raisesVersion(record, members) ? { version } : {},
-    ...hasRecord && hasApplication && appVersion > record.appVersion ? { appVersion } : {},
-    ...supports(version, "logTime") && unrecorded.length > 0
+    ...ephemeral.size > 0 ? { ephemeral } : {},
+    ...record.lineage.id === null ? { lineage: newLineage() } : {},
+    ...version > record.version ? { version } : {},
+    ...hasApplication && appVersion > record.appVersion ? { appVersion } : {},
+    ...unrecorded.length > 0
       ? { incarnations: new Map(unrecorded.map(({ id, incarnation }) => [id, incarnation])) }
       : {},
   };
   return Object.keys(update).length === 0 ? null : update;
 }
 
-/** Whether the next update raises the cluster version. */
-export function raisesVersion(record: ClusterRecord, members: readonly SeenMember[]): boolean {
-  const version = commonVersion(record, members);
-  return supports(version, "record") && version > record.version;
-}
-
-function commonVersion(record: ClusterRecord, members: readonly SeenMember[]): number {
-  return Math.max(record.version, Math.min(...members.map((member) => member.version)));
-}
-
 // ---- Encoding ----
 // Encodes the cluster record and its updates.
 //
 // ```text
-// update   legacy list (legacy.ts)       before cluster version 3
+// update   legacy list                   before cluster version 3
 //          empty legacy list · JSON      from cluster version 3 on
 // ```
 
@@ -326,10 +279,8 @@ export function parseJson<A>(type: t.Type<A, unknown>, json: string): A | undefi
   return E.isRight(parsed) ? parsed.right : undefined;
 }
 
-/** Writes `update` in the form that every member of a cluster at `version` can read. */
-export function writeUpdate(writer: Writer, update: RecordUpdate, version: number): void {
-  if (!supports(version, "record")) return writeLegacyUpdate(writer, update);
-  writeLegacyUpdate(writer, {});
+export function writeUpdate(writer: Writer, update: RecordUpdate): void {
+  writeAddresses(writer, new Map());
   writer.string(JSON.stringify(UPDATE.encode(update)));
 }
 
@@ -342,10 +293,10 @@ export function readUpdate(reader: Reader): RecordUpdate {
   return update;
 }
 
-/** Builds a configuration change that carries `update`, encoded for a cluster at `version`. */
-export function memberChange(changes: readonly Change[], update: RecordUpdate, version: number): ConfChange {
+/** Builds a configuration change that carries `update`. */
+export function memberChange(changes: readonly Change[], update: RecordUpdate): ConfChange {
   const writer = new Writer();
-  writeUpdate(writer, update, version);
+  writeUpdate(writer, update);
   return { transition: "auto", changes, context: writer.copy() };
 }
 
@@ -357,7 +308,7 @@ export function recordUpdateIn(context: Bytes): RecordUpdate {
 
 // ---- Encodings of older releases ----
 // The encodings that preceded the cluster record, which packed extra facts into node ids and session names. They are
-// needed only to open old data and to talk to old nodes during a rolling upgrade.
+// needed only to open old data.
 
 // Offsets added to a node id in a replicated address list.
 const PROMISED = 2 ** 40;
@@ -368,20 +319,8 @@ const CLUSTER_NAME = 0;
 const SESSION = 2 ** 40;
 const STOPPED_AT = 2 ** 41;
 
-/** Writes the fields that old nodes know, as one address list. */
-export function writeLegacyUpdate(writer: Writer, { addresses, incarnations, promised }: RecordUpdate): void {
-  writeAddresses(
-    writer,
-    new Map([
-      ...addresses ?? [],
-      ...[...promised ?? []].map((id) => [PROMISED + id, ""] as const),
-      ...[...incarnations ?? []].map(([id, incarnation]) => [INCARNATION + id, incarnation] as const),
-    ]),
-  );
-}
-
 /** Reads an address list. A real id can exceed the offsets, so the form of the value decides what it means. */
-export function readLegacyUpdate(reader: Reader): RecordUpdate {
+function readLegacyUpdate(reader: Reader): RecordUpdate {
   const [addresses, incarnations] = [new Map<NodeId, string>(), new Map<NodeId, string>()];
   const promised = new Set<NodeId>();
   for (const [key, value] of readAddresses(reader)) {

@@ -24,13 +24,11 @@ import {
   byNode,
   type ClusterRecord,
   EMPTY_RECORD,
-  FEATURE_VERSIONS,
   legacyStartCount,
   LINEAGE,
   NATURAL,
   parseJson,
   readLegacyMetadata,
-  supports,
 } from "./cluster_record.ts";
 
 /** The metadata of one data directory. */
@@ -266,15 +264,9 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
   t.partial({ presence: PRESENCE, roster: ROSTER, hasSamples: t.boolean }),
 ]);
 
-/** The cluster version implied by each minor version of the handshake. */
-const VERSION_BY_MINOR = [BASE_VERSION, FEATURE_VERSIONS.logTime, FEATURE_VERSIONS.logTime];
-
 /** Decodes a peer's profile. Returns undefined if it is malformed. */
 export function decodePeer({ profile: json, ...peer }: PeerIdentity): Peer | undefined {
-  const version = VERSION_BY_MINOR[peer.minor ?? 0] ?? FEATURE_VERSIONS.record;
-  if (json === undefined || !supports(version, "record")) {
-    return { ...peer, version, starts: legacyStartCount(peer.session ?? "") };
-  }
+  if (json === undefined) return { ...peer, version: BASE_VERSION, starts: 0 }; // admission refuses it as outdated
   const profile = parseJson(PROFILE, json);
   return profile && { ...peer, profile, version: profile.version, starts: profile.starts };
 }

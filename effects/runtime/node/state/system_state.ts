@@ -93,7 +93,7 @@ export class SystemState {
     writeConfiguration(writer, this.configuration);
     writeAddresses(writer, this.addresses);
     // The oldest format ends after the addresses, and its readers ignore the rest.
-    writeUpdate(writer, { ...this.cluster, addresses: undefined }, this.cluster.version);
+    writeUpdate(writer, { ...this.cluster, addresses: undefined });
     return { key: "members", value: writer.copy() };
   }
 }

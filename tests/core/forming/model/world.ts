@@ -334,7 +334,6 @@ export function viewOf(world: World, i: number): View {
         silentMs,
         isPromotable: !isVoter && peer?.leader === i,
         presence: peer ? presenceOf(peer) : O.none,
-        readsPresence: true,
       };
     }),
     incarnations: new Map(members.filter(({ incarnation }) => incarnation).map((one) => [one.id, one.incarnation!])),
@@ -343,6 +342,6 @@ export function viewOf(world: World, i: number): View {
     roster: rosterOf(disk),
     minAppVersion: 0,
     minVersion: 0,
-    supports: { joins: true, ephemeralMembers: true, presence: true },
+    supports: { ephemeralMembers: true, presence: true },
   };
 }

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertLess, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
@@ -15,7 +15,6 @@ import { right } from "../../../support/either.ts";
 import { times } from "../../../support/times.ts";
 import { alarmsOf, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
-import { among } from "../older_peers.ts";
 import { LANDING } from "../../../support/tiers.ts";
 
 const PEERS = ["a", "b", "c"];
@@ -291,25 +290,6 @@ describe("discoverCluster", LANDING, () => {
     };
     const restarted = startNode({ ...common, id: 1, cluster: { 1: "a" } });
     await assertRejects(() => clock.waitFor(restarted), StartFailure, "second cluster");
-  });
-
-  it("replaces a member that lost its volume before it was upgraded", async () => {
-    await using deployment = new Deployment();
-    const { clock, network, nodes, random } = deployment;
-    for (const [i, name] of PEERS.entries()) {
-      const transport = among(network.transport(name), new Set(i < 2 ? [3] : [1, 2]), 2);
-      const settings = { clock, random, transport, acceptJoins: true, logger: silentLogger, storage: memoryStorage() };
-      const cluster = { 1: "a", 2: "b", 3: "c" };
-      nodes.set(name, await clock.waitFor(startNode({ ...settings, id: i + 1, cluster, stateMachine: new Counter() })));
-    }
-    await deployment.add("a", 1);
-    await clock.waitFor(deployment.node("c").close());
-    nodes.delete("c");
-    assertLess(deployment.node("a").status().clusterVersion ?? 0, 3);
-    deployment.launch("c");
-    await deployment.reaches([1, 2, 4]);
-    assertEquals(await deployment.add("c", 1), 2);
-    for (const name of ["a", "b"]) await clock.waitFor(deployment.node(name).close());
   });
 
   it("rejects invalid options", async () => {

@@ -2,44 +2,21 @@ import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/as
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import {
-  FEATURE_VERSIONS,
   firstTermOfEpoch,
   memberChange,
+  MIN_PEER_VERSION,
   readLegacyMetadata,
   recordUpdateIn,
-  SUPPORTED_VERSION,
 } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import { decodePeer } from "../../../../effects/runtime/node/state/metadata.ts";
 import { StartFailure } from "../../../../effects/runtime/node/contract/failures.ts";
+import { writeAddresses } from "../../../../effects/wire/configuration.ts";
+import { Writer } from "../../../../effects/wire/writer.ts";
 import { left, right } from "../../../support/either.ts";
-import { among } from "../older_peers.ts";
 import { Fleet } from "./fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
 
 describe("versions", () => {
-  it("the cluster version rises after the last member is upgraded, and then excludes old nodes", LANDING, async () => {
-    await using fleet = new Fleet(3);
-    const old = new Set([1, 2, 3]);
-    const transport = (id: number) => ({ transport: among(fleet.network.transport(`node-${id}`), old, 2) });
-    for (const id of old) await fleet.start(id, transport(id));
-    await fleet.add(1, 1);
-    await fleet.lead(1);
-    old.clear();
-    await fleet.restart(2, transport(2));
-    assertEquals([fleet.node(1).status().clusterVersion, fleet.node(1).status().clusterId], [
-      FEATURE_VERSIONS.logTime,
-      undefined,
-    ]);
-    await fleet.restart(3);
-    assertEquals([fleet.node(3).status().clusterVersion, fleet.node(3).status().clusterId?.length], [
-      SUPPORTED_VERSION,
-      16,
-    ]);
-    old.add(3);
-    await fleet.restart(3);
-    assertEquals(fleet.node(3).status().lead, O.none);
-  });
-
   it("a new cluster has its version before the first command, whenever its first leader crashes", LANDING, async () => {
     for (let ms = 0; ms <= 40; ms += 5) {
       for (const via of [0, 1]) {
@@ -54,7 +31,7 @@ describe("versions", () => {
         const node = [...fleet.nodes.values()][via];
         const written = node.propose(1, { timeoutMs: 20_000 });
         const version = await fleet.waitFor(written.then(right).then(() => node.status().clusterVersion));
-        assertEquals(version, SUPPORTED_VERSION, `at node ${node.id}, after ${ms} ms`);
+        assertEquals(version, MIN_PEER_VERSION, `at node ${node.id}, after ${ms} ms`);
       }
     }
   });
@@ -67,7 +44,7 @@ describe("versions", () => {
     for (const id of [2, 3]) await fleet.start(id, { appVersion: 1 });
     await fleet.add(2, 1);
     const { appVersion, clusterVersion } = fleet.node(2).status();
-    assertEquals([appVersion, clusterVersion], [1, SUPPORTED_VERSION]);
+    assertEquals([appVersion, clusterVersion], [1, MIN_PEER_VERSION]);
   });
 
   it("the application version waits for a member that is down, and then forbids downgrades", async () => {
@@ -117,21 +94,22 @@ describe("a membership change", LANDING, () => {
 });
 
 describe("encodings", () => {
-  it("an update round-trips in both forms, even with ids beyond the legacy offsets", () => {
+  it("an update is read in both forms, even with ids beyond the legacy offsets", () => {
     for (const id of [4, Date.UTC(2026), 2 ** 41 + 1, 2 ** 52]) {
       const update = {
         addresses: new Map([[id, "d:4"]]),
         promised: new Set([id]),
         incarnations: new Map([[id, "ab"]]),
       };
-      for (const version of [FEATURE_VERSIONS.logTime, FEATURE_VERSIONS.record]) {
-        assertEquals(recordUpdateIn(memberChange([], update, version).context), update);
-      }
+      assertEquals(recordUpdateIn(memberChange([], update).context), update);
+      const legacy = new Writer();
+      writeAddresses(legacy, new Map([[id, "d:4"], [2 ** 40 + id, ""], [2 ** 41 + id, "ab"]]));
+      assertEquals(recordUpdateIn(legacy.copy()), update);
     }
   });
 
   it("a truncated update is empty, and a corrupt one never yields an invalid version", () => {
-    const { context } = memberChange([], { version: 3, removed: new Set([2]) }, FEATURE_VERSIONS.record);
+    const { context } = memberChange([], { version: 3, removed: new Set([2]) });
     for (let length = 2; length < context.length; length++) assertEquals(recordUpdateIn(context.slice(0, length)), {});
     for (let bit = 0; bit < 8 * context.length; bit++) {
       const { version = 0 } = recordUpdateIn(context.with(bit >> 3, context[bit >> 3] ^ (1 << (bit & 7))));

@@ -99,7 +99,6 @@ function nodeWith(changes: Partial<typeof FACTS>) {
     version: local.version,
     heardAt: (id: number) => id === 2 ? 90 : -Infinity,
     presenceOf: (id: number) => id === 2 ? facts.presence : undefined,
-    versionOf: (id: number) => FEATURE_VERSIONS.presence - (id === 3 ? 1 : 0),
     sentProfiles: 0,
     sendProfiles: (): number => cluster.sentProfiles++,
   };
@@ -121,7 +120,6 @@ const SELF = {
   silentMs: 0,
   isPromotable: false,
   presence: O.none,
-  readsPresence: true,
   ephemeralExpect: 0,
 };
 const VOTER = { ...SELF, id: 2, address: B, silentMs: 10 };
@@ -132,7 +130,6 @@ const LEARNER = {
   isVoter: false,
   isConnected: false,
   silentMs: Infinity,
-  readsPresence: false,
 };
 const ROSTER = { from: 1, voters: [1, 2], members: [1, 2, 3], highestId: 3 };
 const LEAVING = { isYoung: false, isLeaving: true, dead: [] };
@@ -172,7 +169,7 @@ const ORDINARY: Partial<NodeView> = {
   roster: ROSTER,
   minVersion: FEATURE_VERSIONS.presence,
   minAppVersion: 0,
-  supports: { joins: true, ephemeralMembers: true, presence: true },
+  supports: { ephemeralMembers: true, presence: true },
 };
 
 const BEHIND = { isCurrent: false, requestCount: 3 };
@@ -239,10 +236,9 @@ const ROWS: readonly (readonly [string, Partial<typeof FACTS>, Partial<NodeView>
     restoredAt: 6,
   }],
   ["a finished rollout", { metadata: { appVersion: 3 } }, { minAppVersion: 3 }],
-  ...[1, 2, 6, 7].map((version) =>
+  ...[6, 7].map((version) =>
     [`cluster version ${version}`, { metadata: { version } }, {
-      minVersion: version,
-      supports: { joins: version >= 2, ephemeralMembers: version >= 7, presence: false },
+      supports: { ephemeralMembers: version >= 7, presence: false },
     }] as const
   ),
   ["a transport with names", { transport: { resolve: () => {} } }, { canResolve: true }],
@@ -284,10 +280,10 @@ Deno.test("the roster shows only what is synced, and a leaver is then notified",
 Deno.test("the view of admission includes learners and proposed versions", () => {
   const { local } = nodeWith({ applied: 1, metadata: { appVersion: 1, version: 6 } });
   const expected = { id: 1, name: "name", metadata: local.metadata, members: [1, 2, 3], applied: 1, isEmpty: false };
-  assertEquals(local.view, { ...expected, minVersion: 6, minAppVersion: 1 });
-  local.require(7, 2);
+  assertEquals(local.view, { ...expected, minVersion: 8, minAppVersion: 1 });
+  local.require(9, 2);
   local.require(3);
-  assertEquals(local.view, { ...expected, minVersion: 7, minAppVersion: 2 });
+  assertEquals(local.view, { ...expected, minVersion: 9, minAppVersion: 2 });
   for (local.removedAt of [1, 2]) assertEquals(local.isRemoved, local.removedAt === 2);
 });
 

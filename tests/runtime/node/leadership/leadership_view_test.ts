@@ -86,7 +86,6 @@ table(
     ["no leader", becomes(follower()), { following: O.none }],
     ["learners", becomes(follower({ ...LED, configuration: WITH_LEARNERS })), { configuration: WITH_LEARNERS }],
     ["a tie-breaker", (p) => p.settings.appVersion = TIE_BREAKER_APP_VERSION, { isTieBreaker: true }],
-    ["an older cluster", (p) => p.system.cluster.version = 5, { hasLinkReports: false }],
     ["a pause", (p) => p.pauses.latest = PAUSES, { pauses: PAUSES }],
     ["a lapsed lease", (p) => p.work.lapsedAt = 7, { lapsedAt: 7 }],
   ],

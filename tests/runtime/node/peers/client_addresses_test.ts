@@ -3,7 +3,6 @@ import { assert, assertEquals } from "@std/assert";
 import type { ClientAddresses } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import { left, right, some } from "../../../support/either.ts";
 import { Cluster } from "../cluster.ts";
-import { among } from "../older_peers.ts";
 
 /** The members' client addresses, as seen by node `id`. */
 function known(cluster: Cluster, id: number): readonly (ClientAddresses | undefined)[] {
@@ -39,19 +38,6 @@ Deno.test("a rejection includes the leader's client addresses", async () => {
   const refused = left(await cluster.clock.waitFor(follower.changeMembers({ add: new Map([[3, ""]]) })));
   assert(refused.type === "Rejected", refused.type);
   assertEquals(some(refused.leader).clients, { http: `node-${leader.id}:80` });
-  await cluster.close();
-});
-
-Deno.test("client addresses are not sent to older versions", async () => {
-  const cluster = new Cluster(2);
-  await cluster.start(1, {
-    transport: among(cluster.network.transport("node-1"), new Set([2]), 1),
-    clients: () => ({ http: "host-1:80" }),
-  });
-  await cluster.start(2, { clients: () => ({ http: "host-2:80" }) });
-  await cluster.clock.advance(5_000);
-  assertEquals(known(cluster, 1), [{ http: "host-1:80" }, { http: "host-2:80" }]);
-  assertEquals(known(cluster, 2), [undefined, { http: "host-2:80" }]);
   await cluster.close();
 });
 

@@ -31,7 +31,6 @@ class Parts {
     refresh: () => {},
   };
   storage = { space: () => this.own };
-  system = { cluster: { version: 6 } };
 }
 
 type Change = (parts: Parts, watch: DiskWatch) => unknown;
@@ -65,7 +64,6 @@ Deno.test("the observation has each member's own report", () => {
     commit: 9,
     stateBytes: 4_000,
     writtenBytes: 30,
-    mayExcuse: true,
     reports: new Map([
       [1, { ...healthy, silentMs: 1 }],
       [2, { ...healthy, space: watch.own, silentMs: 0, applied: 7 }],
@@ -91,7 +89,6 @@ table("the state is deleted for a snapshot, whatever the learners have", discard
   ["or no newer", reports(3, { applied: 9 }), false],
   ["or silent", (parts) => parts.silences.set(3, 5_000), false],
   ["or unknown", (parts) => parts.reports.delete(3), false],
-  ["not beside an older release", (parts) => parts.system.cluster.version = 5, false],
 ]);
 
 const all = (...changes: Change[]): Change => (parts, watch) => changes.forEach((change) => change(parts, watch));

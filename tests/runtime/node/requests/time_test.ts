@@ -1,12 +1,10 @@
 /** Log time is the same on every replica. */
-import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
+import { assert, assertEquals, assertGreater } from "@std/assert";
 import type { Batch } from "../../../../effects/machine/state_machine.ts";
 import { left, right } from "../../../support/either.ts";
 import { Cluster, withCluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { skewedClock } from "../faults.ts";
-import { among } from "../older_peers.ts";
 
 /** Records the log time of commands and queries. */
 class TimedCounter extends Counter {
@@ -36,12 +34,11 @@ class TimedCounter extends Counter {
 
 async function timedCluster(
   errors: readonly (() => number)[],
-  old = new Set<number>(),
 ): Promise<[Cluster, TimedCounter[]]> {
   const cluster = new Cluster(errors.length);
   const counters = errors.map(() => new TimedCounter());
   for (const [i, error] of errors.entries()) {
-    const transport = among(cluster.network.transport(`node-${i + 1}`), old);
+    const transport = cluster.network.transport(`node-${i + 1}`);
     await cluster.start(i + 1, { stateMachine: counters[i], clock: skewedClock(cluster.clock, error), transport });
   }
   return [cluster, counters];
@@ -77,42 +74,6 @@ Deno.test("a leader whose date is NaN keeps working", async () => {
   const [cluster, [{ times }]] = await timedCluster([() => NaN]);
   for (let by = 1; by <= 3; by++) await add(cluster, by);
   assert(times[0] >= 0 && times[2] > times[1], times.join());
-  await cluster.close();
-});
-
-Deno.test("timestamps start once every member supports them, and older nodes are then refused", async () => {
-  const old = new Set([3]);
-  const [cluster, counters] = await timedCluster([() => 0, () => 0, () => 0], old);
-  if ((await cluster.leader()).id === 3) await cluster.waitFor(cluster.node(3).transferLeadership(1));
-  await add(cluster, 1, "key");
-  assertEquals(counters[0].times, [0]);
-
-  await cluster.stop(3);
-  old.clear();
-  counters[2] = new TimedCounter();
-  await cluster.start(3, { stateMachine: counters[2] });
-  await cluster.clock.advance(1_000);
-  await add(cluster, 2);
-  await add(cluster, 1, "key"); // first used before the log had time
-  await cluster.clock.advance(1_000);
-  const [{ times }] = counters;
-  assertEquals(times[0], 0);
-  assertGreater(times[1], 1_700_000_000_000);
-  for (const counter of counters) assertEquals([counter.times, counter.value], [times, 3]);
-
-  await cluster.stop(3);
-  old.add(3);
-  const refusals: string[] = [];
-  const leader = await cluster.leader([1, 2]);
-  void (async () => {
-    for await (const event of leader.events()) if (event.type === "PeerRefused") refusals.push(event.message);
-  })();
-  await cluster.start(3);
-  await cluster.clock.advance(5_000);
-  assertStringIncludes(
-    refusals[0],
-    `Node 3 supports cluster version 1, but the cluster requires ${SUPPORTED_VERSION}.`,
-  );
   await cluster.close();
 });
 

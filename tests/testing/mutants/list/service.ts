@@ -40,8 +40,9 @@ export const SERVICE: readonly Mutant[] = [
     name: "reads-wait-for-the-leaders-disk",
     area: "shell",
     file: "effects/runtime/node/requests/reads.ts",
-    find: 'expiry.isCheckedByReader ? "ReadPoint" : "Read"',
-    replace: '"Read"',
+    find: "await rpc.ask(leader, request, { timeoutMs: settings.electionMs })",
+    replace: "O.map(E.map((index) => ({ index, time: 0 })))" +
+      '(await rpc.ask(leader, { ...request, type: "Read" }, { timeoutMs: settings.electionMs }))',
     // The reads must also succeed while the slow node leads.
     preconditions: [NEVER_LAGS],
     description: "A read on a healthy follower waits until the leader has applied its read index, as in 0.4.0.",

@@ -1,27 +1,28 @@
-// Features that reach a member whose release does not know them.
+// A cluster version that does not match its members.
 import type { Mutant } from "../mutant.ts";
 
-const WITHHELD = "tests/compat/features/withheld_landing_test.ts";
+const file = "tests/compat/features/cluster_version_test.ts";
 
 export const VERSIONS: readonly Mutant[] = [
   {
-    name: "arrival-time-for-every-release",
+    name: "version-of-the-newest-member",
     area: "shell",
-    description: "Keyed commands always carry their arrival time, so an older member stops at the first one.",
-    file: "effects/runtime/node/requests/write_queue.ts",
-    find: 'supports(system.cluster.version, "keyArrival")',
-    replace: "true",
-    detector: { by: "tests", file: WITHHELD, filter: "keyArrival" },
-    expected: ["keyArrival is withheld"],
+    description: "The cluster version rises although a member lacks it, so that member is locked out.",
+    file: "effects/runtime/node/state/cluster_record.ts",
+    find: "Math.min(...members.map((member) => member.version))",
+    replace: "Math.max(...members.map((member) => member.version))",
+    detector: { by: "tests", file, filter: "waits for the last old member" },
+    expected: ["waits for the last old member"],
   },
   {
-    name: "commit-notice-for-every-release",
+    name: "newest-version-for-every-cluster",
     area: "shell",
-    description: "CommitNotice goes to any peer with a cluster record, although an older one closes the connection.",
-    file: "effects/runtime/node/node.ts",
-    find: '"commitNotice"',
-    replace: '"record"',
-    detector: { by: "tests", file: WITHHELD, filter: "commitNotice" },
-    expected: ["commitNotice is withheld"],
+    description:
+      "A job's cluster rises above the minimum, so a worker of 0.15.0 can no longer take its directory over.",
+    file: "effects/runtime/node/peers/record_updates.ts",
+    find: "? MIN_PEER_VERSION :",
+    replace: "? SUPPORTED_VERSION :",
+    detector: { by: "tests", file, filter: "only a cluster of stateMachineOf" },
+    expected: ["only a cluster of stateMachineOf"],
   },
 ];

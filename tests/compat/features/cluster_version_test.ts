@@ -1,0 +1,48 @@
+// The cluster version rises once every member supports it, and a member below the minimum is refused.
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { left, right } from "../../support/either.ts";
+import { counter, service, startCounters, versionAfterLostDisk } from "./members.ts";
+import { MixedCluster, OLD } from "./mixed_cluster.ts";
+import { CURRENT, disguisedAs } from "./release.ts";
+
+Deno.test("only a cluster of stateMachineOf rises above the minimum", async () => {
+  for (const [start, expected] of [[counter, MIN_PEER_VERSION], [service, SUPPORTED_VERSION]] as const) {
+    await using cluster = new MixedCluster(CURRENT, 1);
+    const members = await cluster.start<Awaited<ReturnType<typeof service>>>(start as typeof service);
+    assertEquals(members.map(({ node }) => node.status().clusterVersion), [expected, expected, expected]);
+  }
+});
+
+Deno.test("the cluster version waits for the last old member, whoever leads", async () => {
+  for (const leader of [1, OLD]) {
+    await using cluster = new MixedCluster(disguisedAs(SUPPORTED_VERSION - 1), leader);
+    const [{ node }] = await cluster.start(service);
+    right(await cluster.run(node.propose(1)));
+    await cluster.clock.advance(15_000);
+    assertEquals(node.status().clusterVersion, SUPPORTED_VERSION - 1);
+  }
+});
+
+Deno.test("the last old member can rejoin after losing its disk, because the cluster version waits for it", async () => {
+  assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1)), SUPPORTED_VERSION - 1);
+});
+
+Deno.test("the cluster version rises at once if that member returns upgraded", async () => {
+  assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1), CURRENT), SUPPORTED_VERSION);
+});
+
+Deno.test("a peer below the minimum, or without a profile, is refused with the release to upgrade to", async () => {
+  for (const version of [MIN_PEER_VERSION - 1, 1]) {
+    await using cluster = new MixedCluster(CURRENT, 1);
+    const [leader] = await startCounters(cluster);
+    const events = leader.events()[Symbol.asyncIterator]();
+    const { node } = await cluster.restart(OLD, counter, () => cluster.old = disguisedAs(version));
+    assertEquals(left(await cluster.run(node.propose(1))).type, "Rejected");
+    right(await cluster.run(leader.propose(1)));
+    const { value } = await cluster.run(events.next());
+    assertStringIncludes(value.message, `Node ${OLD} supports cluster version ${version}, but this release requires 8`);
+    assertStringIncludes(value.message, "Upgrade every node to 0.15.0 first");
+    await events.return?.();
+  }
+});
