@@ -3,6 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import { findInvalidOption, isOptionsObject, type OptionTable } from "../../../core/arguments/option_check.ts";
+import { BOOLEAN, oneOf, type OptionType } from "../../base/options/types.ts";
+import { AT_LEAST_ONE, integerIn } from "../options.ts";
 import { type Options, options as completeOptions } from "../../../core/options.ts";
 
 /** The maximum number of each kind of event. Counts default to 0 and flags to false unless stated otherwise. */
@@ -120,10 +123,12 @@ export interface Limits
 
 /** Validates `bounds` and fills in the defaults, or returns an error message. */
 export function limitsOf(bounds: Bounds): Either<string, Limits> {
+  const invalid = findInvalidOption(bounds, BOUNDS);
+  if (invalid !== null) return E.left(invalid.message);
   const { options, optionsOf = {}, ...given } = bounds;
   const nodes = given.nodes ?? 3;
   const spares = given.spares ?? 0;
-  if (!isCount(nodes, 1) || !isCount(spares, 0) || nodes + spares > MAX_NODES) {
+  if (nodes + spares > MAX_NODES) {
     return E.left(`Cannot explore ${nodes + spares} nodes: choose 1 to ${MAX_NODES}.`);
   }
   const settings: Options[] = [];
@@ -159,15 +164,7 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
     ...omitUndefined(given),
     settings,
   };
-  if (!isCount(limits.terms, 1)) return E.left(`Cannot explore ${limits.terms} terms: choose at least 1.`);
-  if (!(limits.inFlight >= 1)) {
-    return E.left(`Cannot explore ${limits.inFlight} messages in flight: choose at least 1.`);
-  }
-  for (const name of BUDGETS) {
-    if (!isCount(limits[name], 0)) {
-      return E.left(`${name} must be an integer from 0 to 99, got ${limits[name]}.`);
-    }
-  }
+  if (limits.timeouts > UNLIMITED) return E.left(`Cannot explore ${limits.terms} terms without a bound on timeouts.`);
   return E.right(limits);
 }
 
@@ -177,9 +174,28 @@ export const UNLIMITED = 99;
 /** An encoded action has four bits for the node. */
 const MAX_NODES = 9;
 
-function isCount(n: number, min: number): boolean {
-  return Number.isInteger(n) && n >= min && n < 100;
-}
+const COUNT: OptionType = integerIn({ min: 0, max: UNLIMITED });
+
+/** The reducer checks its own options. */
+const REDUCER_OPTIONS: OptionType = { name: "an object", is: isOptionsObject };
+
+const BOUNDS: OptionTable<Omit<Bounds, Budget> & Disconnects> = {
+  nodes: integerIn({ min: 1, max: MAX_NODES }),
+  spares: COUNT,
+  terms: integerIn({ min: 1, max: UNLIMITED }),
+  ...Object.fromEntries(BUDGETS.map((name) => [name, COUNT])),
+  inFlight: AT_LEAST_ONE,
+  fastFailover: BOOLEAN,
+  ordered: BOOLEAN,
+  forwarding: BOOLEAN,
+  delayedWrites: BOOLEAN,
+  delayedApplies: BOOLEAN,
+  alphabet: { name: "an array of configuration changes", is: Array.isArray },
+  options: REDUCER_OPTIONS,
+  optionsOf: REDUCER_OPTIONS,
+  disconnects: oneOf("seen", "unseen"),
+  reportsLongTimeout: BOOLEAN,
+};
 
 function singleNodeChanges(nodes: number): readonly ConfChange[] {
   const ids = Array.from({ length: nodes }, (_, i) => i + 1);

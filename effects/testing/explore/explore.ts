@@ -9,6 +9,9 @@ import { fileRecorder } from "../../replay/recording/file_recorder.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { seededRandom } from "../../base/random/random.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, FUNCTION, implementing, POSITIVE_INTEGER } from "../../base/options/types.ts";
+import { AT_LEAST_ONE, checkedOptions } from "../options.ts";
 import type { App } from "../sim/app.ts";
 import { type Bounds, type Limits, limitsOf } from "./bounds.ts";
 import type { Exploration, ExploreOptions, Trace } from "./exploration.ts";
@@ -18,6 +21,22 @@ import { recognizeAcrossCopies } from "../../base/problem.ts";
 /** The invariant that the `app` option adds. */
 const SAME_REPLIES_INVARIANT = "Every node gives the same replies";
 
+const EXPLORE_OPTIONS: OptionTable<ExploreOptions> = {
+  app: implementing("an app with the functions machine and command", "machine", "command"),
+  step: FUNCTION,
+  start: FUNCTION,
+  invariant: FUNCTION,
+  goals: { name: "an array of goals", is: Array.isArray },
+  proposals: { name: "an array of proposals", is: Array.isArray },
+  recovery: BOOLEAN,
+  maxStates: AT_LEAST_ONE,
+  maxBytes: AT_LEAST_ONE,
+  keepUseless: BOOLEAN,
+  symmetry: BOOLEAN,
+  progress: FUNCTION,
+  now: FUNCTION,
+};
+
 /** Explores all states within `bounds`. Throws a `RangeError` for invalid bounds or options. */
 export async function explore<Command, Reply, Query, Answer>(
   bounds: Bounds,
@@ -25,11 +44,7 @@ export async function explore<Command, Reply, Query, Answer>(
 ): Promise<Exploration> {
   const limits = limitsOf(bounds);
   if (E.isLeft(limits)) throw new RangeError(limits.left);
-  const { app, ...others } = options;
-  for (const name of ["maxStates", "maxBytes"] as const) {
-    const max = options[name] ?? 1;
-    if (!(max >= 1)) throw new RangeError(`Cannot use ${name} ${max}: choose at least 1.`);
-  }
+  const { app, ...others } = checkedOptions(options, EXPLORE_OPTIONS);
   const search = new Search(limits.right, {
     proposals: app === undefined ? [] : commandsOf(app, limits.right),
     ...others,
@@ -90,7 +105,8 @@ export interface Demands {
  * Throws {@linkcode ExplorationFailure} unless every property holds in every state, all states were seen and every goal was
  * reached.
  */
-export function assertExplored(exploration: Exploration, { states, partial = false }: Demands = {}): void {
+export function assertExplored(exploration: Exploration, demands: Demands = {}): void {
+  const { partial = false, states } = checkedOptions(demands, { states: POSITIVE_INTEGER, partial: BOOLEAN });
   const why = failureOf(exploration, partial);
   if (why !== null) throw new ExplorationFailure(why, exploration);
   if (states !== undefined && exploration.states !== states) {

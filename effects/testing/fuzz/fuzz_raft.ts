@@ -1,5 +1,7 @@
 // Tests any Raft implementation: measures its pace, runs the seeds, and shrinks the first failure.
-import { requireInteger } from "../../replay/cluster/state.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
+import { arrayOf, BOOLEAN, oneOf, POSITIVE_INTEGER } from "../../base/options/types.ts";
+import { checkedOptions, integerIn, SEEDS } from "../options.ts";
 import { many } from "../../replay/common/describe.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
@@ -37,6 +39,17 @@ export interface StageOptions extends FuzzOptions {
   /** Whether to call each node's `compact`, leave followers behind and repeat old snapshots. Default: false. */
   readonly exerciseSnapshots?: boolean;
 }
+
+const FUZZ_OPTIONS: OptionTable<StageOptions> = {
+  seeds: SEEDS,
+  nodes: integerIn({ min: 3, max: 9 }),
+  without: arrayOf(oneOf(...FUZZ_FAULTS), `a list of ${FUZZ_FAULTS.join(", ")}`),
+  electionMs: POSITIVE_INTEGER,
+  tickMs: POSITIVE_INTEGER,
+  globals: BOOLEAN,
+  electionsOnly: BOOLEAN,
+  exerciseSnapshots: BOOLEAN,
+};
 
 /** The options of the command. */
 interface SubjectOptions extends Omit<StageOptions, "without"> {
@@ -88,7 +101,7 @@ export async function fuzzRaft(
   createNode: (host: RaftHost) => FuzzedNode | Promise<FuzzedNode>,
   options: StageOptions = {},
 ): Promise<FuzzSummary> {
-  const summary = await fuzzSubject({ create: (host) => createNode(host) }, options);
+  const summary = await fuzzSubject({ create: (host) => createNode(host) }, checkedOptions(options, FUZZ_OPTIONS));
   for (const gap of summary.unchecked) console.warn(`Partial check: ${gap}`);
   for (const { text } of WARNINGS.get(summary) ?? []) console.warn(text);
   return summary;
@@ -146,7 +159,6 @@ export async function fuzzSubject(
   onRun?: (passed: number, failedSeed?: number) => unknown,
   { added, listed }: SeedPlan = planOf(options.seeds),
 ): Promise<FuzzSummary> {
-  checkOptions(options);
   const { globals = false, nodes, tickMs = 10, without = [] } = options;
   const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.exerciseSnapshots === true };
   const base = { ...stage, subject, globals, tickMs, seed: listed[0].from, size: nodes ?? 3 };
@@ -243,15 +255,6 @@ function addressesFormerLeader({ cluster: { clock, machines }, failoverMs, forme
 
 function describeGaps(gaps: readonly string[], runs: string): readonly string[] {
   return gaps.length === 0 ? [] : [`In ${gaps.length} of ${runs}, ${gaps[0]}`];
-}
-
-function checkOptions({ electionMs = 1, nodes = 3, tickMs = 1, without = [] }: SubjectOptions): void {
-  requireInteger("electionMs", electionMs, 1);
-  requireInteger("tickMs", tickMs, 1);
-  requireInteger("nodes", nodes, 3);
-  if (nodes > 9) throw new RangeError(`nodes must be at most 9, got ${nodes}`);
-  if (Array.isArray(without) && without.every((fault) => FUZZ_FAULTS.includes(fault))) return;
-  throw new RangeError(`without must be a list of ${FUZZ_FAULTS.join(", ")}, got ${JSON.stringify(without)}`);
 }
 
 interface Habits {

@@ -60,6 +60,5 @@ export {
   type ReleaseTally,
   simulateReleases,
   type StoreRelease,
-  type TimedReleaseOptions,
 } from "./simulate_releases.ts";
 export type { RunHooks, SimHost, SimWorld, Workload, WorkloadMaker } from "./workload.ts";

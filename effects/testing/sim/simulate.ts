@@ -23,8 +23,11 @@ import { CALM, type Faults } from "../trials/faults.ts";
 import { makePlan, type PlanOptions } from "./plan/make_plan.ts";
 import type { FailedOutcome, RunOutcome, Tally } from "./observe/outcome.ts";
 import type { Plan } from "./plan/plan.ts";
-import { checkInteger, throwInvalidOption } from "./plan/plan_options.ts";
-import { PROFILE_NAMES, type ProfileName, PROFILES } from "./plan/profiles.ts";
+import { PLAN_OPTIONS } from "./plan/plan_options.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
+import { FUNCTION, PATH, required } from "../../base/options/types.ts";
+import { checkedOptions, integerIn, SEEDS } from "../options.ts";
+import { type ProfileName, PROFILES } from "./plan/profiles.ts";
 import { runPlan } from "./run_plan.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 import { tellFailure } from "./observe/describe.ts";
@@ -47,6 +50,14 @@ export interface SimulateOptions extends Omit<PlanOptions, "faults"> {
    */
   readonly recordings?: string;
 }
+
+const SIMULATE_OPTIONS: OptionTable<SimulateOptions> = {
+  seeds: required(SEEDS),
+  ...PLAN_OPTIONS,
+  checks: FUNCTION,
+  shrinkRuns: integerIn({ min: 0, max: 1_000_000 }),
+  recordings: PATH,
+};
 
 /**
  * Thrown when a simulation fails. The message gives the violation, how to reproduce it and the smallest failing
@@ -77,12 +88,12 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
   app: App<Command, Reply, Query, Answer>,
   options: SimulateOptions,
 ): Promise<Tally> {
+  options = checkedOptions(options, SIMULATE_OPTIONS);
   const run: PlanRunner = (plan, recording) => {
     const hooks = recording?.hooks<Command, Reply, Query, Answer>(clientWorkload) ?? { workload: clientWorkload };
     return runPlan(app, plan, { ...hooks, checks: options.checks?.() ?? [] });
   };
   const faults = faultsOf(options.faults);
-  if (options.shrinkRuns !== undefined) checkInteger("shrinkRuns", options.shrinkRuns, { min: 0, max: 1_000_000 });
   let tally = emptyTally();
   for (const seed of seedsIn(seedRanges(options.seeds))) {
     const outcome = await run(makePlan(seed, { ...options, faults }));
@@ -94,9 +105,7 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
 }
 
 function faultsOf(faults: SimulateOptions["faults"] = "chaos"): Faults {
-  if (typeof faults === "object" && faults !== null) return { ...CALM, ...faults };
-  if (Object.hasOwn(PROFILES, faults)) return PROFILES[faults];
-  return throwInvalidOption("faults", faults, `an object or one of ${PROFILE_NAMES.join(", ")}`);
+  return typeof faults === "string" ? PROFILES[faults] : { ...CALM, ...faults };
 }
 
 async function toSimulationFailure(

@@ -19,6 +19,9 @@ import type { ProgramOptions } from "./deployment/programs.ts";
 import { World } from "./deployment/world.ts";
 import { withSimulatedDate } from "./simulated_host/simulated_date.ts";
 import type { Failure } from "./observe/outcome.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
+import { NON_NEGATIVE_INTEGER } from "../../base/options/types.ts";
+import { checkedOptions, SEEDS } from "../options.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
 
 /** One release of a program that uses `replicate`. */
@@ -64,11 +67,6 @@ export interface ReleaseOptions {
   readonly seeds?: Seeds;
   /** The number of faults during and after the rollout of each release. Default: 6. */
   readonly faults?: number;
-}
-
-// A subtype, because a new field would break values of the type `Required<ReleaseOptions>`.
-/** The options of {@linkcode simulateReleases}, for releases that read the clock. */
-export interface TimedReleaseOptions extends ReleaseOptions {
   /**
    * The time at which each run starts, as a `Date` or in Unix milliseconds. With it, `Date.now()` and `new Date()` return
    * simulated time in the callbacks of a release. It does not replace timers, `performance.now`, `Temporal.Now` or a
@@ -76,6 +74,12 @@ export interface TimedReleaseOptions extends ReleaseOptions {
    */
   readonly simulatedStartTime?: Date | number;
 }
+
+const RELEASE_OPTIONS: OptionTable<ReleaseOptions> = {
+  seeds: SEEDS,
+  faults: NON_NEGATIVE_INTEGER,
+  simulatedStartTime: { name: "a valid Date or Unix milliseconds", is: (value) => Number.isFinite(value?.valueOf()) },
+};
 
 /** What happened in all runs of {@linkcode simulateReleases}. */
 export interface ReleaseTally {
@@ -103,7 +107,7 @@ export interface ReleaseTally {
  */
 export function simulateReleases(
   releases: readonly StoreRelease[] | readonly JobRelease[],
-  options: TimedReleaseOptions = {},
+  options: ReleaseOptions = {},
 ): Promise<ReleaseTally> {
   return simulateCluster(releases, options, "three processes");
 }
@@ -111,17 +115,12 @@ export function simulateReleases(
 /** `simulateReleases` for either kind of cluster. A program sees no difference, so only raftfold's tests need both. */
 export async function simulateCluster(
   releases: readonly StoreRelease[] | readonly JobRelease[],
-  { faults = 6, seeds = 3, simulatedStartTime }: TimedReleaseOptions,
+  options: ReleaseOptions,
   kind: "three processes" | "two and a tie-breaker",
 ): Promise<ReleaseTally> {
   if (!Array.isArray(releases) || releases.length === 0) throw new RangeError("releases must be a non-empty array.");
-  if (!Number.isInteger(faults) || faults < 0) {
-    throw new RangeError(`faults must be a non-negative integer, got ${faults}.`);
-  }
+  const { faults = 6, seeds = 3, simulatedStartTime } = checkedOptions(options, RELEASE_OPTIONS);
   const startMs = simulatedStartTime?.valueOf();
-  if (startMs !== undefined && !Number.isFinite(startMs)) {
-    throw new RangeError(`simulatedStartTime must be a valid Date or Unix milliseconds, got ${simulatedStartTime}.`);
-  }
   const tally = { acknowledged: 0, refused: 0, jobStarts: 0, crashes: 0 };
   for (const seed of seedsIn(seedRanges(seeds))) {
     const world = new ReleaseWorld(seed, tally, releases, kind === "three processes" ? null : IDS[seed % IDS.length]);

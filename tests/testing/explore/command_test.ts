@@ -87,8 +87,8 @@ Deno.test("explore rejects invalid options with exit code 2", async () => {
   const bad: readonly (readonly [args: readonly string[], sentence: string])[] = [
     [["--preset", "none"], '--preset: "none"'],
     [["--crashes", "many"], '--crashes: "many"'],
-    [["--in-flight", "0"], "in flight"],
-    [["--nodes", "0"], "choose 1 to 9"],
+    [["--in-flight", "0"], "`inFlight` must be at least 1"],
+    [["--nodes", "0"], "from 1 to 9"],
     [["--max-states", "-1"], "--max-states"],
     [["--max-states", "1.5"], "--max-states"],
   ];

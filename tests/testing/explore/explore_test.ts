@@ -115,12 +115,14 @@ releaseTest("a state takes at most 200 bytes, and collisions are improbable", as
 });
 
 Deno.test("invalid bounds are an error", async () => {
-  await assertRejects(() => explore({ nodes: 0 }), RangeError, "choose 1 to 9");
-  await assertRejects(() => explore({ terms: 0 }), RangeError, "at least 1");
-  await assertRejects(() => explore({ crashes: -1 }), RangeError, "crashes must be an integer");
-  await assertRejects(() => explore({ inFlight: 0 }), RangeError, "in flight");
-  await assertRejects(() => explore({}, { maxStates: 0 }), RangeError, "maxStates 0");
-  await assertRejects(() => explore({}, { maxBytes: NaN }), RangeError, "maxBytes NaN");
+  await assertRejects(() => explore({ nodes: 0 }), RangeError, "from 1 to 9");
+  await assertRejects(() => explore({ terms: 0 }), RangeError, "`terms` must be an integer from 1");
+  await assertRejects(() => explore({ crashes: -1 }), RangeError, "`crashes` must be an integer");
+  await assertRejects(() => explore({ inFlight: 0 }), RangeError, "`inFlight` must be at least 1");
+  await assertRejects(() => explore({}, { maxStates: 0 }), RangeError, "`maxStates` must be at least 1");
+  await assertRejects(() => explore({}, { maxBytes: NaN }), RangeError, "`maxBytes` must be at least 1");
+  await assertRejects(() => explore({ crash: 1 } as never), RangeError, "Did you mean `crashes`?");
+  await assertRejects(() => explore({}, { invariants: () => null } as never), RangeError, "Did you mean `invariant`?");
   await assertRejects(() => explore({ options: { electionTick: 1 } }), RangeError, "electionTick");
 });
 

@@ -122,7 +122,8 @@ Deno.test("fuzzRaft explains the mistakes of an adapter", async () => {
     [() => ({ ...idle, tick: () => void Promise.reject(new Error("unawaited")) }), /Node 1 failed: unawaited/],
   ];
   for (const [create, expected] of mistakes) assertMatch((await failureOf(create)).message, expected);
-  await assertRejects(() => fuzzRaft(() => idle, { nodes: 2 }), RangeError, "at least 3");
+  await assertRejects(() => fuzzRaft(() => idle, { nodes: 2 }), RangeError, "from 3 to 9");
+  await assertRejects(() => fuzzRaft(() => idle, { seed: 2 } as never), RangeError, "Did you mean `seeds`?");
 });
 
 Deno.test("a copy of a message keeps its class and shares no memory", () => {

@@ -1,5 +1,5 @@
 // The lasting phase: its options, its scenarios, and that it can fail. The mutants show which bugs it finds.
-import { assert, assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { describeScenario, type Scenario, scenarioOf } from "../../../effects/testing/sim/lasting/scenario.ts";
 import { type App, type Plan, simulate } from "../../../effects/testing/sim/mod.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
@@ -17,7 +17,6 @@ const SCENARIOS = Array.from({ length: 2_000 }, (_, seed) => scenarioOf(makePlan
 Deno.test("a plan has no lasting phase unless it is asked for", () => {
   const plan = makePlan(1, { faults: CALM });
   assertEquals([scenarioOf(plan), "lasting" in plan], [null, false]);
-  assertThrows(() => makePlan(1, { ...ALONE, lasting: "yes" as never }), RangeError, "lasting must be true or false");
   assertMatch(describePlan(makePlan(1, ALONE)).join("\n"), /in the lasting phase, clients are/);
 });
 

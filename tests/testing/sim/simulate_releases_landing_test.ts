@@ -172,6 +172,6 @@ describe("simulatedStartTime", () => {
   });
 
   it("rejects an invalid date", async () => {
-    await assertRejects(() => timesSeen(new Date("soon")), RangeError, "simulatedStartTime must be");
+    await assertRejects(() => timesSeen(new Date("soon")), RangeError, "`simulatedStartTime` must be");
   });
 });

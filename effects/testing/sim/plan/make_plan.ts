@@ -2,16 +2,15 @@
 import { randomStream } from "../../trials/random_stream.ts";
 import { generateEvents } from "../../trials/schedule.ts";
 import type { Plan } from "./plan.ts";
-import { checkPlanOptions, type PlanOptions } from "./plan_options.ts";
+import type { PlanOptions } from "./plan_options.ts";
 
 export type { PlanOptions } from "./plan_options.ts";
 
 /** The maximum clock drift with lease reads, which assume that two clocks' rates differ by at most a tenth. */
 export const MAX_LEASE_DRIFT = 0.05;
 
-/** The plan of the run with this seed. Throws a `RangeError` if an option is out of range. */
+/** The plan of the run with this seed. */
 export function makePlan(seed: number, options: PlanOptions): Plan {
-  checkPlanOptions(seed, options);
   const random = randomStream(seed, "plan");
   const pick = <A>(...values: readonly A[]): A => values[Math.floor(random.next() * values.length)];
   const [nodes, clients] = [pick(3, 4, 5, 5, 5), pick(2, 3, 4, 5, 8)];

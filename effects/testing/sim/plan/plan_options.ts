@@ -1,8 +1,11 @@
-// Validates plan options. An invalid value would otherwise silently produce runs that test nothing.
+// The options of a plan, and their limits.
 import { CALM, type Faults } from "../../trials/faults.ts";
-import { MAX_SEED } from "./seeds.ts";
+import { isOptionsObject, type OptionTable } from "../../../../core/arguments/option_check.ts";
+import { BOOLEAN, type OptionType } from "../../../base/options/types.ts";
+import { integerIn, numberIn } from "../../options.ts";
+import { PROFILE_NAMES, PROFILES } from "./profiles.ts";
 
-/** Options for {@linkcode makePlan}. The seed chooses any that are omitted. */
+/** The options of a plan. The seed chooses any that are omitted. */
 export interface PlanOptions {
   /** The faults to inject. */
   readonly faults: Faults;
@@ -23,12 +26,6 @@ export interface PlanOptions {
   readonly lasting?: boolean;
 }
 
-/** An inclusive range. */
-interface Limits {
-  readonly min: number;
-  readonly max: number;
-}
-
 /** The allowed ranges of the plan options. */
 export const PLAN_LIMITS = {
   nodes: { min: 1, max: 9 },
@@ -37,74 +34,37 @@ export const PLAN_LIMITS = {
   electionMs: { min: 10, max: 600_000 },
 } as const;
 
-const PROBABILITY_LIMITS: Limits = { min: 0, max: 1 };
-/** Events per minute. */
-const RATE_LIMITS: Limits = { min: 0, max: 1_000 };
-/** Plans may quadruple the drift, and every clock's rate must stay positive. */
-const DRIFT_LIMITS: Limits = { min: 0, max: 0.2 };
-const MAX_DELAY_MS = 600_000;
+const PROBABILITY: OptionType = numberIn({ min: 0, max: 1 });
+const EVENTS_PER_MINUTE: OptionType = numberIn({ min: 0, max: 1_000 });
+const DELAY: OptionType = numberIn({ min: 0, max: 600_000 });
 
-/** Throws a `RangeError` for the first invalid option. */
-export function checkPlanOptions(seed: number, options: PlanOptions): void {
-  const { clients, electionMs, faults, lasting, leaseReads, nodes, seconds } = options;
-  checkInteger("seed", seed, { min: 0, max: MAX_SEED });
-  if (nodes !== undefined) checkInteger("nodes", nodes, PLAN_LIMITS.nodes);
-  if (clients !== undefined) checkInteger("clients", clients, PLAN_LIMITS.clients);
-  if (seconds !== undefined) checkNumber("seconds", seconds, PLAN_LIMITS.seconds);
-  if (electionMs !== undefined) checkNumber("electionMs", electionMs, PLAN_LIMITS.electionMs);
-  for (const [option, value] of Object.entries({ lasting, leaseReads })) {
-    if (value !== undefined && typeof value !== "boolean") throwInvalidOption(option, value, "true or false");
-  }
-  checkFaults(faults);
-}
+const DELAY_RANGE: OptionType = {
+  name: "two numbers from 0 to 600000, the smaller one first",
+  is: (value) => Array.isArray(value) && value.length === 2 && value.every(DELAY.is) && value[0] <= value[1],
+};
 
-/** Throws a `RangeError` unless `value` is an integer within `limits`. */
-export function checkInteger(option: string, value: unknown, limits: Limits): void {
-  if (isWithin(value, limits) && Number.isInteger(value)) return;
-  throwInvalidOption(option, value, `an integer from ${limits.min} to ${limits.max}`);
-}
+const FAULTS: OptionTable = {
+  ...Object.fromEntries(Object.keys(CALM).map((name) => [name, EVENTS_PER_MINUTE])),
+  loss: PROBABILITY,
+  duplication: PROBABILITY,
+  reordering: PROBABILITY,
+  clientRetries: PROBABILITY,
+  // Plans may quadruple the drift, and every clock's rate must stay positive.
+  clockDrift: numberIn({ min: 0, max: 0.2 }),
+  delayMs: DELAY_RANGE,
+  syncMs: DELAY_RANGE,
+};
 
-/** Throws a `RangeError` that states the requirement and the given value. */
-export function throwInvalidOption(option: string, value: unknown, allowed: string): never {
-  const shown = typeof value === "object" || typeof value === "string" ? JSON.stringify(value) : String(value);
-  throw new RangeError(`${option} must be ${allowed}, got ${shown}.`);
-}
-
-function checkFaults(faults: Faults): void {
-  if (typeof faults !== "object" || faults === null) throwInvalidOption("faults", faults, "an object");
-  for (const [name, value] of Object.entries(faults)) {
-    const option = `faults.${name}`;
-    switch (name) {
-      case "loss":
-      case "duplication":
-      case "reordering":
-      case "clientRetries":
-        checkNumber(option, value, PROBABILITY_LIMITS);
-        break;
-      case "clockDrift":
-        checkNumber(option, value, DRIFT_LIMITS);
-        break;
-      case "delayMs":
-      case "syncMs":
-        checkDelayRange(option, value);
-        break;
-      default:
-        if (!Object.hasOwn(CALM, name)) throwInvalidOption("faults", name, `one of ${Object.keys(CALM).join(", ")}`);
-        checkNumber(option, value === undefined ? 0 : value, RATE_LIMITS);
-    }
-  }
-}
-
-function checkNumber(option: string, value: unknown, limits: Limits): void {
-  if (!isWithin(value, limits)) throwInvalidOption(option, value, `a number from ${limits.min} to ${limits.max}`);
-}
-
-function checkDelayRange(option: string, value: unknown): void {
-  const [min, max] = Array.isArray(value) && value.length === 2 ? value : [];
-  if (isWithin(min, { min: 0, max: MAX_DELAY_MS }) && isWithin(max, { min, max: MAX_DELAY_MS })) return;
-  throwInvalidOption(option, value, `two numbers from 0 to ${MAX_DELAY_MS}, the smaller one first`);
-}
-
-function isWithin(value: unknown, { min, max }: Limits): value is number {
-  return typeof value === "number" && value >= min && value <= max; // false for NaN
-}
+export const PLAN_OPTIONS: OptionTable<PlanOptions> = {
+  faults: {
+    name: `an object or one of ${PROFILE_NAMES.join(", ")}`,
+    is: (value) => isOptionsObject(value) || (typeof value === "string" && Object.hasOwn(PROFILES, value)),
+    fields: FAULTS,
+  },
+  seconds: numberIn(PLAN_LIMITS.seconds),
+  nodes: integerIn(PLAN_LIMITS.nodes),
+  clients: integerIn(PLAN_LIMITS.clients),
+  electionMs: numberIn(PLAN_LIMITS.electionMs),
+  leaseReads: BOOLEAN,
+  lasting: BOOLEAN,
+};
