@@ -114,7 +114,7 @@ export type { RequestLimits } from "./runtime/http/limits.ts";
 // Backups.
 export { type Backup, openBackup } from "./runtime/backup/backup_file.ts";
 export { restoreBackup, type RestoreOptions } from "./runtime/backup/restore.ts";
-export { denoDisk, systemDisk } from "./base/disk/system_disk.ts";
+export { systemDisk } from "./base/disk/system_disk.ts";
 
 // Tests.
 export { SimulatedClock } from "./base/clock/simulated_clock.ts";

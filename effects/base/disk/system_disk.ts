@@ -45,13 +45,6 @@ export function systemDisk(root: string): Disk {
   };
 }
 
-/**
- * An alias of {@linkcode systemDisk}. It works in every runtime.
- *
- * @ignore
- */
-export const denoDisk: (root: string) => Disk = systemDisk;
-
 /** A storage holds its lock for as long as it may open files, so the reserve of descriptors lasts as long. */
 export function systemLock(path: string): Option<OpenLock> {
   const lock = attempt(path, () => openLock(path, OWNER_FILE));

@@ -4,8 +4,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { hasMethod } from "../../base/options/guards.ts";
-import { type OptionType } from "../../base/options/types.ts";
-import { type EventId, parseEventId } from "../http/event_id.ts";
+import type { OptionType } from "../../base/options/types.ts";
+import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
 import type { Codec } from "../../machine/state_machine.ts";
@@ -66,7 +66,6 @@ type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" 
 export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
-  formatId: (id: EventId) => string,
 ): AsyncGenerator<ServerEvent<string>, void, void> {
   for await (const event of events) {
     const { type } = event;
@@ -76,7 +75,7 @@ export async function* encodeWatchEvents<Command, Reply>(
     const data = E.tryCatch(() => eventJson(event, codec), reasonOf);
     // The codec would fail on every node, so the client must not keep reconnecting.
     if (E.isLeft(data)) return yield { data: JSON.stringify({ type: "Failed", message: data.left }) };
-    yield { id: formatId(event), data: data.right };
+    yield { id: formatEventId(event), data: data.right };
   }
 }
 

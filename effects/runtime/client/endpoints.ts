@@ -122,15 +122,13 @@ function watch<Command, Reply, Query, Answer>(
     E.flatMap(([snapshot, given]) => {
       const status = node.status();
       const { index = status.applied, epoch } = given ?? {};
-      const formatId = acceptsEpochs(request) ? formatEventId : (id: EventId): string => `${id.index}`;
       return streams.reply(
         request,
-        formatId({ index, epoch: epoch ?? status.epoch }),
+        formatEventId({ index, epoch: epoch ?? status.epoch }),
         (signal) =>
           encodeWatchEvents(
             node.watch({ after: index, epoch, snapshot: snapshot === "true", signal }),
             codec,
-            formatId,
           ),
       );
     }),
@@ -148,12 +146,7 @@ function resumePosition(request: Request, parameters: Parameters): Either<HttpPr
     return E.left(badRequest(`The watch position must be an event id or a log index, got ${quote(text)}.`));
   }
   // An event id without an epoch is from epoch 0. A plain index in `after` may be from any epoch.
-  return E.right(header !== null && acceptsEpochs(request) ? { ...id, epoch: id.epoch ?? 0 } : id);
-}
-
-/** Clients of release 0.1.0 parse event ids as numbers. Unlike newer ones and `EventSource`, they omit this header. */
-function acceptsEpochs({ headers }: Request): boolean {
-  return headers.get("accept")?.includes("text/event-stream") ?? false;
+  return E.right(header !== null ? { ...id, epoch: id.epoch ?? 0 } : id);
 }
 
 interface Codecs<Input, Output> {

@@ -19,7 +19,6 @@ import { SignalWatch } from "../replicate/signals.ts";
 import { exclusiveTcpTransport } from "../transport/tcp/tcp_transport.ts";
 import { heldDisk } from "./held_disk.ts";
 import type { Hold } from "./hold.ts";
-import { isSecondJob, type JobCall, recordCall } from "./job_call.ts";
 import { holdDirectory } from "./standby.ts";
 import { type JobSettings, jobSettings, type StartJobOptions } from "./start_job_options.ts";
 
@@ -72,15 +71,14 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   const { dataDir, logger = errorLogger } = settings;
   const jobs = threadState("closeJobByDirectory", new Map<string, () => Promise<void>>());
   const calls = threadState("jobCallByDirectory", new Map<string, LatestCall>());
-  const [previous, call] = [calls.get(dataDir), recordCall(startJob, settings, job)];
-  if (previous?.closing.aborted === false && isSecondJob(previous.call, call, settings.local !== undefined)) {
-    logger.log("error", SECOND_JOB, { dataDir, first: previous.call.site ?? null, second: call.site ?? null });
-  }
+  const previous = calls.get(dataDir);
+  // No runtime says whether this is a hot reload or a second job, which would stop the first by mistake.
+  if (previous?.closing.aborted === false) logger.log("error", REPLACED, { dataDir });
   const latestRun = previous?.latestRun ?? new LatestRun();
   const worker = new JobWorker(settings, job, latestRun, jobs.get(dataDir)?.());
   const stopped = worker.stopped.finally(() => {
     if (jobs.get(dataDir) === close) jobs.delete(dataDir);
-    if (calls.get(dataDir)?.call === call) calls.delete(dataDir);
+    if (calls.get(dataDir)?.closing === worker.closing.signal) calls.delete(dataDir);
   });
   const settled = stopped.catch(() => {}); // awaiting `stopped` is optional, and the failure is logged
   const close = (): Promise<void> => {
@@ -88,7 +86,7 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
     return settled;
   };
   jobs.set(dataDir, close);
-  calls.set(dataDir, { call, closing: worker.closing.signal, latestRun });
+  calls.set(dataDir, { closing: worker.closing.signal, latestRun });
   return {
     get node() {
       return worker.member?.node;
@@ -104,7 +102,6 @@ export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
 
 /** A thread's latest call for a directory, until it has stopped. A call after that does not wait for an abandoned run. */
 interface LatestCall {
-  readonly call: JobCall;
   readonly closing: AbortSignal;
   readonly latestRun: LatestRun;
 }
@@ -272,10 +269,9 @@ const SUPERSEDED = "Another worker has taken over the job's directory although t
   "dataDir to a local disk or a named volume, or give each container its own directory and use `cluster`. See " +
   "docs/reference/start-job.md#file-systems-whose-locks-do-not-exclude.";
 
-const SECOND_JOB =
-  "startJob was called for a second job with the same directory, which stops the first job. Run both " +
-  "as tasks of one job, or give each its own name with local, or its own ports and dataDir with cluster. If this " +
-  "replacement is intended, close the first job before it.";
+const REPLACED = "startJob was called again for the same directory, so the new job replaces the running one. That is " +
+  "expected after a hot reload. Two different jobs each need their own name with local, or their own ports and " +
+  "dataDir with cluster. To replace a job without this message, close it first.";
 
 const RELOAD_WAITS = "startJob has replaced a job whose run has not returned yet, and the new job waits for it, " +
   "for up to a minute. Pass `signal` to everything that the job awaits, or restart the process.";

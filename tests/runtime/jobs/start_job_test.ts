@@ -8,7 +8,6 @@ import {
 } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import fs, { existsSync } from "node:fs";
-import { pathToFileURL } from "node:url";
 import { stub } from "@std/testing/mock";
 import { holdDirectory } from "../../../effects/runtime/jobs/standby.ts";
 import { jobSettings } from "../../../effects/runtime/jobs/start_job_options.ts";
@@ -16,7 +15,6 @@ import { adviseOnJob, describeJob } from "../../../effects/runtime/status/descri
 import {
   type Clock,
   DiskError,
-  type JobHandle,
   type LeaderJob,
   memoryNetwork,
   memoryStorage,
@@ -267,51 +265,17 @@ landingTest("after close has given up on a run that never returns, a new call ru
   }
 });
 
-landingTest("a second job is reported, but no reload of an edited module is", async () => {
+landingTest("every replacement of an open job is logged, but none of a closed one", async () => {
   const { local, logged, runs, settle, work } = setUp();
-  let loads = 0;
-  let last: JobHandle | undefined;
-  const load = async (file: string, source?: string): Promise<number> => {
-    const path = `${local.dataDir}/${file}.mjs`;
-    if (source !== undefined) Deno.writeTextFileSync(path, `export default (startJob, options, work) => ${source}`);
-    last = (await import(`${pathToFileURL(path)}?${++loads}`)).default(startJob, local, work("job"));
-    await runs(loads);
-    return logged.splice(0).filter((line) => line.includes("second job")).length;
-  };
-  Deno.writeTextFileSync(`${local.dataDir}/mail.mjs`, "export default (s, o, mail) => s(o, (a, b) => mail(a, b))");
-  Deno.utimeSync(`${local.dataDir}/mail.mjs`, 0, 0);
-  assertEquals(await load("reports", "startJob(options, (signal, fence) => work(signal, fence))"), 0);
-  assertEquals(await load("reports"), 0, "unchanged");
-  assertEquals(await load("reports", "startJob(options, (signal, fence) => work(signal, +fence))"), 0, "edited");
-  Deno.utimeSync(`${local.dataDir}/reports.mjs`, 0, 0);
-  assertEquals(await load("reports"), 0, "a dependency was edited");
-  assertEquals(await load("mail"), 1, "another module");
-  assertEquals(await load("named", "startJob(options, function a(signal, fence) { return work(signal, fence) })"), 0);
-  assertEquals(await load("named", "startJob(options, function b(signal, fence) { return work(signal, fence) })"), 1);
-  await settle(last!.close());
-});
-
-landingTest("a second job of a cluster is reported if it has another address, or starts in the same turn", async () => {
-  const { clock, logged, runs, settle, shared, work } = setUp();
-  const network = memoryNetwork(clock, seededRandom(1));
-  const on = (address: string) => ({
-    ...shared,
-    address,
-    cluster: [address],
-    electionMs: 300,
-    id: 1,
-    transport: network.transport(address),
-  });
-  const reports = (): number => logged.splice(0).filter((line) => line.includes("second job")).length;
-  const load = (name: string): JobHandle => startJob(on("a:1"), work(name));
-  ["reports", "mail"].forEach(load);
-  assertEquals(reports(), 1);
+  const reports = (): number => logged.splice(0).filter((line) => line.includes("replaces the running one")).length;
+  startJob(local, work("reports"));
   await runs(1);
-  load("mail");
-  assertEquals(reports(), 0);
+  const second = startJob(local, work("mail"));
   await runs(2);
-  await settle(startJob(on("a:2"), work("mail")).close());
   assertEquals(reports(), 1);
+  void second.close();
+  await settle(startJob(local, work("mail")).close());
+  assertEquals(reports(), 0);
 });
 
 // ---- Failing system calls ----
