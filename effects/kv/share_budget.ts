@@ -1,7 +1,6 @@
 // Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../base/clock/clock.ts";
-import { FEATURE_VERSIONS, supports } from "../runtime/node/state/cluster_record.ts";
 import type { RaftNode } from "../runtime/node/contract/raft_node.ts";
 import type { Call } from "./engine/call.ts";
 import { fromLatin1 } from "./engine/words.ts";
@@ -10,6 +9,9 @@ import type { ClusterLimits, KvAnswer, KvQuery } from "./machine/query.ts";
 
 const [CHECK_MS, RETRY_MS] = [1_000, 100];
 
+/** Stored limits without this version give a write a smaller share of the budget, as logs of 0.3.0 require. */
+const DEFAULTS_VERSION = 5;
+
 type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "propose" | "read" | "status">;
 
 /**
@@ -17,9 +19,7 @@ type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "prop
  * without any budget stores limits only if they are `required`. After a failure, the next call tries again.
  */
 export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
-  const { clusterVersion } = node.status();
-  if (!supports(clusterVersion, "kvLimits")) return undefined;
-  const raisesDefaults = supports(clusterVersion, "kvMemoryDefault") && budget < Infinity;
+  const raisesDefaults = budget < Infinity;
   const memberIds = (): readonly number[] => node.status().members.map(({ id }) => id);
   const bytes = budget === Infinity ? 0 : Math.floor(budget);
   const isCurrent = (limits: ClusterLimits | undefined): boolean => {
@@ -36,7 +36,7 @@ export async function shareBudget(node: KvNode, budget: number, required: boolea
     if (isCurrent(found.right.limits)) return found.right.limits;
   }
   const calls = [configCall("budget", node.id, bytes, ...memberIds())];
-  if (raisesDefaults) calls.push(configCall("version", FEATURE_VERSIONS.kvMemoryDefault));
+  if (raisesDefaults) calls.push(configCall("version", DEFAULTS_VERSION));
   await node.propose({ type: "Run", cf: "default", calls });
   return await storedLimits(node);
 }

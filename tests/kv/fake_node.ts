@@ -14,6 +14,7 @@ import type { KvNode } from "../../effects/kv/http/mod.ts";
 import type { KvCommand, KvReply } from "../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../effects/kv/machine/command_codec.ts";
 import type { KvAnswer, KvQuery } from "../../effects/kv/machine/query.ts";
+import { asLatin1 } from "../../effects/kv/engine/words.ts";
 import { kvStateMachine, memoryStore } from "../../effects/kv/mod.ts";
 import type {
   MemberChanges,
@@ -74,7 +75,7 @@ const THREE_VOTERS: Status = {
   applied: 10,
   snapshot: 1,
   time: 1,
-  clusterVersion: 3,
+  clusterVersion: 8,
   configuration: ofVoters(1, 2, 3),
   members: [1, 2, 3].map((id) => ({
     id,
@@ -130,23 +131,27 @@ export class FakeNode implements KvNode, RespNode {
   /** The number of active watches. */
   watchers = 0;
   readonly #status: Status;
-  readonly #machine = kvStateMachine(memoryStore({ clock: IMMEDIATE }));
+  readonly #machine: ReturnType<typeof kvStateMachine>;
   readonly #waiting: (() => void)[] = [];
   readonly #events: WatchEvent<KvCommand, KvReply>[] = [];
   readonly #sleeping: (() => void)[] = [];
   #applied = 0;
 
-  constructor(status: Status = THREE_VOTERS) {
+  constructor(status: Status = THREE_VOTERS, { keepsCollections = true } = {}) {
+    this.#machine = kvStateMachine(Object.assign(memoryStore({ clock: IMMEDIATE }), { keepsCollections }));
     const { promise, resolve } = Promise.withResolvers<StopReason>();
     this.stopped = promise;
     this.stop = resolve;
     this.#status = status;
   }
 
-  /** Everything that was proposed and read. */
+  /** Everything that was proposed and read, except the entry with which a server shares its memory budget. */
   get operations(): (KvCommand | KvQuery)[] {
     return this.asked.flatMap<KvCommand | KvQuery>((one) =>
       one.type === "propose" ? [one.command] : one.type === "read" ? [one.query] : []
+    ).filter((one) =>
+      one.type !== "Run" ||
+      one.calls[0].requests[0]?.slice(0, 2).map((word) => asLatin1(word)).join() !== "config,budget"
     );
   }
 

@@ -136,7 +136,7 @@ export class Context {
   /** An empty collection, which replaces the key when `changed` is called. */
   create(key: Bytes, type: KeyType): Collection {
     if (this.environment.writes !== undefined) {
-      fail(`the ${type} type is unavailable until every node is upgraded and uses a store with keepsCollections`);
+      fail(`the ${type} type needs a store with keepsCollections`);
     }
     const root = this.space.elements.allocate();
     this.space.elements.allocate(); // The secondary tree's root.

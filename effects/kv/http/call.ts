@@ -4,16 +4,13 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { HttpCall } from "../../runtime/http/front_end.ts";
-import { type Awaitable, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
+import type { Awaitable, HttpProblem } from "../../runtime/http/http_problem.ts";
 import { nodeProblem } from "../../runtime/http/node_problem.ts";
 import { callNode, type NodeService } from "../../runtime/monitor/service.ts";
 import type { RaftNode, ReadOptions, RequestOptions } from "../../runtime/node/contract/raft_node.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { HttpLimits } from "./limits.ts";
-
-/** Caches positive results, because support is never withdrawn. */
-const UNDERSTOOD = new WeakSet<object>();
 
 /** The methods of a RaftKV node that the HTTP server uses. */
 export type KvNode =
@@ -59,22 +56,6 @@ export function propose<A>(
 }
 
 /**
- * Like `propose`, for a command that the earliest release cannot decode. Fails with 501 until all members support it.
- */
-export function proposeIfSupported<A>(
-  ...[call, ...request]: Parameters<typeof propose<A>>
-): TaskEither<HttpProblem, A> {
-  return async () =>
-    await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(UNSUPPORTED_BY_MEMBER);
-}
-
-const UNSUPPORTED_BY_MEMBER = problem(
-  501,
-  "NotUnderstood",
-  "A member may run a release that does not support this request. Upgrade all nodes first.",
-);
-
-/**
  * Older releases stored idempotency keys without a digest of the command. A mismatched reply type still reveals reuse.
  */
 function isReplyTo({ type }: KvCommand, reply: KvReply): boolean {
@@ -96,18 +77,4 @@ export function read<A>(
 /** Throws for a reply that does not match its command. That is a bug, and results in a 500. */
 export function throwUnexpectedReply(reply: KvReply | KvAnswer): never {
   throw new Error(`Unexpected reply type ${reply.type} from the state machine.`);
-}
-
-/**
- * Whether every member can decode the typed commands that need log time. A log without timestamps either has an old
- * member or no command yet, so a no-op is proposed to find out which.
- */
-async function areUnderstood(
-  node: Pick<RaftNode<KvCommand, KvReply, never, never>, "propose" | "status">,
-): Promise<boolean> {
-  if (UNDERSTOOD.has(node)) return true;
-  if (node.status().time === undefined) await node.propose({ type: "Delete", cf: "default", keys: [] });
-  if (node.status().time === undefined) return false;
-  UNDERSTOOD.add(node);
-  return true;
 }

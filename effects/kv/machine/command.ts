@@ -173,10 +173,7 @@ export interface Run extends InDefault, Tagged<"Run"> {
   readonly calls: readonly Call[];
 }
 
-/**
- * A command. A node stops at a command that it cannot decode, so during a rolling upgrade check
- * `Status.clusterVersion`: the commands after `CompareAndSet` need version 2, and `Run` needs version 3.
- */
+/** A command of RaftKV. */
 export type KvCommand =
   | Set
   | SetMany

@@ -61,7 +61,7 @@ function diskUseOfRequest(request: readonly Bytes[], { allowance, isDiskFull }: 
   const spec = O.toUndefined(DATA_COMMANDS.commandOf(request))?.spec;
   if (isScript(request) ? !isDiskFull : spec !== undefined && addsData(spec)) return "data";
   if (allowance !== undefined) return "log";
-  // Without an allowance, as in a cluster with an older member, only a guess remains.
+  // Without an allowance, as when a program proposes the command itself, only a guess remains.
   if (isScript(request)) return "metadata";
   try {
     const typed = spec?.translate?.(request.slice(1), DEFAULT_CALL_LIMITS).command;

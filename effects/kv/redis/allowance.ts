@@ -1,6 +1,5 @@
 // Gives calls their disk allowance. Disks differ between replicas, so the proposing node decides and the log carries it.
 import type { Clock } from "../../base/clock/clock.ts";
-import { supports } from "../../runtime/node/state/cluster_record.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
 import {
   AMPLE_BYTES,
@@ -21,9 +20,9 @@ const AMPLIFYING: ReadonlySet<string> = new Set(["Copy", "SetRange", "SetBit"]);
 
 interface Disks {
   readonly checkedAt: number;
-  /** Whether a disk is at its reserve, and every member can restrict scripts. */
+  /** Whether a disk is at its reserve. */
   readonly isFull: boolean;
-  /** The disk that limits writes, if calls need an allowance and every member can enforce one. */
+  /** The disk that limits writes, if calls need an allowance. */
   readonly tightest?: DiskStatus;
   readonly durableBytes: number;
 }
@@ -67,9 +66,9 @@ export class Allowances {
   get #disks(): Disks {
     const now = this.#time.now();
     if (Math.abs(now - this.#last.checkedAt) < CHECK_MS) return this.#last;
-    const { clusterVersion, diskFull, [DURABLE_BYTES]: durableBytes = 0, [TIGHTEST_DISK]: tightest } = this.#status();
-    const isMeasured = supports(clusterVersion, "kvDiskAllowance") && (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
-    const isFull = diskFull !== undefined && supports(clusterVersion, "kvFullDiskScripts");
+    const { diskFull, [DURABLE_BYTES]: durableBytes = 0, [TIGHTEST_DISK]: tightest } = this.#status();
+    const isMeasured = (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
+    const isFull = diskFull !== undefined;
     this.#history = withMeasurement(this.#history, tightest, now);
     return this.#last = { checkedAt: now, durableBytes, isFull, tightest: isMeasured ? tightest : undefined };
   }

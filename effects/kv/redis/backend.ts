@@ -1,14 +1,13 @@
-// Submits requests to the node, in a form that every member of the cluster can apply.
+// Submits requests to the node, in the form that its store supports.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../base/bytes.ts";
 import { type Clock, dateOf, turnTime } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { type Feature, supports } from "../../runtime/node/state/cluster_record.ts";
 import type { ProposeError, RaftNode, ReadOptions } from "../../runtime/node/contract/raft_node.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
-import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
+import { NO_SCRIPT } from "../commands/scripts.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
 import type { Translation } from "../engine/context.ts";
 import { isTooLong } from "../engine/definition.ts";
@@ -72,20 +71,6 @@ const cf = "default";
 const STALE = { consistency: "stale" } as const;
 const LINEARIZABLE = { consistency: "linearizable" } as const;
 
-/** The typed commands that every release can apply. */
-const BASE_COMMANDS: ReadonlySet<string> = new Set([
-  "Set",
-  "SetMany",
-  "Delete",
-  "AppendValue",
-  "Increment",
-  "CompareAndSet",
-]);
-
-export const NOT_UPGRADED: ErrorReply = error(
-  "ERR a member may run a release that lacks this command: upgrade every node first",
-);
-
 const EXCEEDS_MEMORY = error(
   "ERR the request needs more memory than the cluster allows (request-max-memory); nothing was changed",
 );
@@ -102,7 +87,6 @@ export class Backend {
   /** The most words in a request, because every replica has to decode them. */
   maxWords: number;
   readonly memoryBytes: number;
-  #hasLogTime = false;
   #limitsCheckedAt = -Infinity;
   /** Whether the store has turned out to lack `keepsCollections`. */
   #lacksEngine = false;
@@ -131,23 +115,14 @@ export class Backend {
     return client?.rights === "read" ? { ...call, isGuest: true } : call;
   }
 
-  /** Finds out what the cluster supports. Returns an error if it is unreachable or too old for most commands. */
+  /** Finds out whether the store keeps collections. Returns an error if the node cannot answer. */
   async probe(): Promise<ErrorReply | undefined> {
-    if (this.hasEngine) return undefined;
+    if (this.hasEngine || this.#lacksEngine) return undefined;
     const { node } = this.#access;
-    if (!this.#isUpgraded()) {
-      // This node may be behind, or the log may be new. A no-op brings it up to date.
-      const result = await node.propose({ type: "Delete", cf, keys: [] });
-      if (E.isLeft(result)) return errorOf(result.left, this.#access, false);
-    }
-    this.#hasLogTime = this.#isUpgraded() || node.status().time !== undefined;
-    if (!this.#isUpgraded()) return this.#hasLogTime ? undefined : NOT_UPGRADED;
     const found = await node.read({ type: "Read", cf, calls: [] }, STALE);
     if (E.isLeft(found)) return errorOf(found.left, this.#access, false);
     this.#lacksEngine = found.right.type !== "Replies" || !found.right.keepsCollections;
     if (this.hasEngine || this.#lacksEngine) return undefined;
-    const { loadedScripts, evaluatedScripts } = this.#fallback.registries;
-    await this.#replicate([...loadedScripts.values(), ...evaluatedScripts.values()].map(loadRequest));
     await this.checkLimits(true);
     this.hasEngine = true;
     return undefined;
@@ -174,9 +149,7 @@ export class Backend {
       result.type === "Failed" && result.reason === "TooLong" ? EXCEEDS_MEMORY : reply(result);
     const write: Write = { type: "Write", command, reply: toReply };
     if (command.type === "AppendValue") return alone(async () => await this.#checkAppend(command) ?? this.write(write));
-    return this.#hasLogTime || BASE_COMMANDS.has(command.type)
-      ? write
-      : alone(async () => await this.probe() ?? this.write(write));
+    return write;
   }
 
   /** The action for a call that goes through the log. */
@@ -184,15 +157,11 @@ export class Backend {
     return this.hasEngine ? this.#runAction(call) : alone(() => this.run(call));
   }
 
-  /** Executes a call. `expected` holds the keys that were watched before the cluster was upgraded. */
+  /** Executes a call. `expected` holds the watched keys of a store without collections. */
   async run(call: Call, expected: readonly Expectation[] = []): Promise<RespReply> {
     const refusal = await this.probe();
     if (refusal !== undefined) return refusal;
-    if (this.hasEngine && expected.length === 0) return await this.write(this.#runAction(call));
-    // After the upgrade other clients can store collections, which the fallback would take for endless conflicts.
-    const wasUpgraded = this.#isUpgraded();
-    const isObsolete = (): boolean => !wasUpgraded && this.#isUpgraded();
-    return await this.#fallback.run(call, expected, isObsolete) ?? await this.run(call, expected);
+    return this.hasEngine ? await this.write(this.#runAction(call)) : await this.#fallback.run(call, expected);
   }
 
   async write({ command, reply }: Omit<Write, "type">): Promise<RespReply> {
@@ -220,24 +189,19 @@ export class Backend {
       return await this.read(calls, false);
     }
     if (logs.length > 0) writeLogs(this.#access, logs);
-    if (followUps.length > 0 && this.#isUpgraded()) {
+    if (followUps.length > 0) {
       await this.probe();
       if (this.hasEngine) await this.#replicate(followUps, calls[0].isGuest, stale ? STALE_FOLLOW_UP_MS : undefined);
     }
     return replies;
   }
 
-  #isUpgraded(feature: Feature = "kvEngine"): boolean {
-    return supports(this.#access.node.status().clusterVersion, feature);
-  }
-
   #runAction(call: Call): Write {
-    return { type: "Write", command: { type: "Run", cf, calls: [this.#forLog(call)] }, reply: this.#onlyReply };
-  }
-
-  #forLog(call: Call): Call {
-    const isTooOld = call.isGuest && !this.#isUpgraded("kvGuestScripts");
-    return this.allowances.restrict(isTooOld ? { ...call, isGuest: false } : call);
+    return {
+      type: "Write",
+      command: { type: "Run", cf, calls: [this.allowances.restrict(call)] },
+      reply: this.#onlyReply,
+    };
   }
 
   readonly #onlyReply = (reply: KvReply): RespReply => {
@@ -255,16 +219,16 @@ export class Backend {
   /** A typed append carries no limit. A stale length is close enough to enforce one. */
   async #checkAppend(append: AppendValue): Promise<ErrorReply | undefined> {
     const { node } = this.#access;
-    if (this.#isUpgraded()) await this.probe();
+    await this.probe();
     const found = await node.read({ type: "GetLengths", cf, keys: [append.key] }, STALE);
     const length = E.isRight(found) && found.right.type === "Lengths" ? found.right.lengths[0] : O.none;
     return isTooLong(append, length, this.#limits) ? FAILURES.TooLong : undefined;
   }
 }
 
-// Runs scripts and transactions while the log cannot carry them: during a rolling upgrade, or with a custom store that
-// lacks `keepsCollections`. The usual command definitions run here on a copy of the keys, one call at a time. Their
-// writes are then proposed as a transaction that expects every key read to be unchanged. Only strings are available.
+// Runs scripts and transactions for a custom store that lacks `keepsCollections`. The usual command definitions run here
+// on a copy of the keys, one call at a time. Their writes are then proposed as a transaction that expects every key read
+// to be unchanged. Only strings are available.
 
 const RETRY_MS = 5_000;
 const CONTENDED = failure("TRYAGAIN not executed: other clients keep changing the same keys");
@@ -280,27 +244,18 @@ export class Fallback {
     this.#scheduler = new Scheduler(access.clock);
   }
 
-  /**
-   * The reply is `NoList` if one of the `watched` expectations does not hold. If `isObsolete` holds before an attempt,
-   * the call is not executed and has no reply.
-   */
-  async run(call: Call, watched: readonly Expectation[], isObsolete: () => boolean): Promise<RespReply | undefined> {
+  /** The reply is `NoList` if one of the `watched` expectations does not hold. */
+  async run(call: Call, watched: readonly Expectation[]): Promise<RespReply> {
     try {
-      return await this.#scheduler.run(this.#retry(call, watched, isObsolete, this.#access.clock.now() + RETRY_MS));
+      return await this.#scheduler.run(this.#retry(call, watched, this.#access.clock.now() + RETRY_MS));
     } catch (cause) {
       return replyOfError(cause);
     }
   }
 
-  *#retry(
-    call: Call,
-    watched: readonly Expectation[],
-    isObsolete: () => boolean,
-    deadline: number,
-  ): Steps<RespReply | undefined> {
+  *#retry(call: Call, watched: readonly Expectation[], deadline: number): Steps<RespReply> {
     const access = this.#access;
     while (access.clock.now() <= deadline) {
-      if (isObsolete()) return undefined;
       const copy = new LocalCopy(access);
       const { space } = copy;
       const [writes, logs]: [SingleCommand[], ScriptLog[]] = [[], []];

@@ -6,7 +6,6 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { supports } from "../../runtime/node/state/cluster_record.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
 import type { ProposeError, Session } from "../../runtime/node/contract/raft_node.ts";
@@ -445,8 +444,7 @@ class Pops {
 
   async #propose(group: readonly QueuedCall[]): Promise<readonly RespReply[]> {
     const { node } = this.#access;
-    const hasTickets = supports(node.status().clusterVersion, "kvTickets");
-    const calls = group.map(({ call }) => hasTickets ? call : { ...call, ticket: undefined });
+    const calls = group.map(({ call }) => call);
     if (!this.#backend.hasEngine || calls.length === 0) {
       return await Promise.all(calls.map((one) => this.#backend.run(one)));
     }

@@ -34,7 +34,7 @@ export interface Client {
   isClusterClient: boolean;
   /** The open `MULTI` transaction. */
   transaction: Option<QueuedTransaction>;
-  /** Watched keys: tokens, or observed values during a rolling upgrade. */
+  /** Watched keys: tokens, or observed values if the store lacks collections. */
   watched: readonly (WatchedKey | Expectation)[];
   /** Subscribed names, keyed by their Latin-1 form. Only `Subscriptions` modifies them. */
   readonly topics: Readonly<Record<TopicKind, Map<string, Bytes>>>;

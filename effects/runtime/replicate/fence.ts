@@ -9,10 +9,9 @@ import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
 import { MAX_COUNTED_TERM } from "../node/forming/sole_member.ts";
-import { supports } from "../node/state/cluster_record.ts";
+import {} from "../node/state/cluster_record.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Codec, StateMachine } from "../../machine/state_machine.ts";
-import { formatOf } from "./store_machine.ts";
 
 /** Where a cluster keeps the base of its fences. */
 export interface FenceBase {
@@ -24,32 +23,19 @@ export interface FenceBase {
 
 const RETRY_DELAY_MS = 20;
 
-/** How long the job of a restored cluster waits for the dated fence. A member that is down may not support it. */
-const MAX_VERSION_WAIT_MS = 1_000;
-
 /** The fence for `term`, in which `node` leads. The result is meaningless once `leading` has aborted. */
 export async function fenceFor(
   term: number,
   base: FenceBase,
-  node: Pick<RaftNode<never, unknown, never, unknown>, "now" | "status">,
+  node: Pick<RaftNode<never, unknown, never, unknown>, "now">,
   clock: Clock,
   leading: AbortSignal,
 ): Promise<number> {
   while (base.get() === 0 && !leading.aborted) {
-    const format = formatOf(node.status());
-    if (format === "legacy") break;
-    if (format === "current") await base.propose(Math.max(1, Math.ceil(node.now())), leading);
+    await base.propose(Math.max(1, Math.ceil(node.now())), leading);
     if (base.get() === 0) await wait(RETRY_DELAY_MS, clock, leading);
   }
-  // A backup may predate the dated fence, although the cluster that it replaces has used it.
-  for (let waitedMs = 0;; waitedMs += RETRY_DELAY_MS) {
-    const { clusterVersion, members } = node.status();
-    if (supports(clusterVersion, "datedFence")) return datedFence(base.get(), term);
-    const hasOldMember = members.some(({ version }) => version !== undefined && !supports(version, "datedFence"));
-    const isFinal = term <= MAX_COUNTED_TERM || hasOldMember || waitedMs >= MAX_VERSION_WAIT_MS;
-    if (isFinal || leading.aborted) return base.get() + term;
-    await wait(RETRY_DELAY_MS, clock, leading);
-  }
+  return datedFence(base.get(), term);
 }
 
 /**

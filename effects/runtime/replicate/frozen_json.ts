@@ -3,7 +3,7 @@
 // Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
 // the same in every process.
 import type { TimeSlice } from "../../base/clock/clock.ts";
-import { NotJson, patchBetween } from "./json_diff.ts";
+import { type JsonRules, NotJson, patchBetween } from "./json_diff.ts";
 import { type Container, hasNoPrototype, isContainer, keysOf, mapObject, type Patch, Patcher } from "./json_patch.ts";
 
 export { NotJson };
@@ -14,11 +14,11 @@ export class FrozenJson {
   readonly #patcher = new Patcher(this.#frozen);
 
   /**
-   * Returns the patch from the frozen value `old` to `next`, for a cluster at `version`. Throws `NotJson` with a path
+   * Returns the patch from the frozen value `old` to `next`. Throws `NotJson` with a path
    * that starts at `name`.
    */
-  diff(old: unknown, next: unknown, name: string, version: number = Infinity): Patch {
-    return patchBetween(old, next, name, this.#frozen, version);
+  diff(old: unknown, next: unknown, name: string, rules: JsonRules = "current"): Patch {
+    return patchBetween(old, next, name, this.#frozen, rules);
   }
 
   /** Returns the frozen value that `patch` builds from the frozen value `old`. */
@@ -42,8 +42,8 @@ export class FrozenJson {
   }
 
   /** Returns a frozen copy of `next`, which shares the unchanged parts of `old`. Throws `NotJson`. */
-  freeze<A>(next: A, name: string, old?: unknown, version?: number): A {
-    return this.apply(old, this.diff(old, next, name, version)) as A;
+  freeze<A>(next: A, name: string, old?: unknown, rules?: JsonRules): A {
+    return this.apply(old, this.diff(old, next, name, rules)) as A;
   }
 
   /** Parses the output of {@linkcode serialize} into a frozen value. */

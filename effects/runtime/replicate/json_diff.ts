@@ -1,5 +1,4 @@
 // Computes the patch between two values, and checks in the same pass that the new one is JSON.
-import { supports } from "../node/state/cluster_record.ts";
 import { Problem } from "../../base/problem.ts";
 import {
   ARRAY,
@@ -40,6 +39,9 @@ const MAX_LOGGED_COPIES = 4;
 /** Replacing copies takes a pass over the state, which is skipped if the state is this much larger than the new parts. */
 const MAX_STATE_TO_COPY_RATIO = 100;
 
+/** The replay of a logged action must refuse and keep exactly what raftfold 0.2.0 did. */
+export type JsonRules = "current" | "legacy";
+
 type ObjectSet = Pick<WeakSet<object>, "has">;
 
 const NO_OBJECTS: ObjectSet = new WeakSet();
@@ -52,9 +54,9 @@ interface Place {
 }
 
 /** Returns the patch from `old` to `next`. `frozen` contains every object and array of `old`. Throws `NotJson`. */
-export function patchBetween(old: unknown, next: unknown, name: string, frozen: ObjectSet, version: number): Patch {
+export function patchBetween(old: unknown, next: unknown, name: string, frozen: ObjectSet, rules: JsonRules): Patch {
   for (let known = frozen;;) {
-    const differ = new Differ(next, name, known, version);
+    const differ = new Differ(next, name, known, rules);
     const patch = differ.visit(next, { value: old, key: "", parent: null });
     const reachable = differ.locateMoved(old);
     if (reachable === null) return patch;
@@ -65,15 +67,14 @@ export function patchBetween(old: unknown, next: unknown, name: string, frozen: 
 
 /** Returns the JSON of `value`, which omits `undefined` properties. Throws `NotJson` if it would change anything else. */
 export function toJson(value: unknown, name: string): string {
-  new Differ(value, name, NO_OBJECTS, Infinity).visit(value, null);
+  new Differ(value, name, NO_OBJECTS, "current").visit(value, null);
   return JSON.stringify(value);
 }
 
 /** Validates one new value and computes its patch. */
 class Differ {
   readonly #root: unknown;
-  /** Before version 4 every replica validated the state, so this one must refuse exactly what the old releases did. */
-  readonly #version: number;
+  readonly #rules: JsonRules;
   readonly #name: string;
   /** The objects and arrays that may be parts of the old state. */
   readonly #known: ObjectSet;
@@ -91,9 +92,9 @@ class Differ {
   /** The old values that the result contains. Null while no copy may be replaced. */
   #retained: Set<unknown> | null = null;
 
-  constructor(root: unknown, name: string, known: ObjectSet, version: number) {
+  constructor(root: unknown, name: string, known: ObjectSet, rules: JsonRules) {
     this.#root = root;
-    this.#version = version;
+    this.#rules = rules;
     this.#name = name;
     this.#known = known;
   }
@@ -117,7 +118,7 @@ class Differ {
       return [SAME];
     }
     this.#numbers.set(item, this.#completed++);
-    return hasNoPrototype(item) && supports(this.#version, "bareObjects") ? [BARE, patch] : patch;
+    return hasNoPrototype(item) && this.#rules === "current" ? [BARE, patch] : patch;
   }
 
   /**
@@ -187,7 +188,7 @@ class Differ {
     const old = place?.value;
     let keys = Object.keys(next);
     let values = valuesOf(next, keys);
-    if (supports(this.#version, "storeChanges") && values.includes(undefined)) {
+    if (this.#rules === "current" && values.includes(undefined)) {
       keys = keys.filter((_, i) => values[i] !== undefined);
       values = values.filter((value) => value !== undefined);
     }
@@ -247,7 +248,7 @@ class Differ {
     if (this.#path.length >= MAX_DEPTH) this.#fail(`more than ${MAX_DEPTH} levels of nesting`);
     const prototype = Object.getPrototypeOf(item);
     const isPlain = prototype === null || prototype === (Array.isArray(item) ? Array.prototype : Object.prototype);
-    if (!isPlain && (!supports(this.#version, "storeChanges") || !isPlainInAnyRealm(item, prototype))) {
+    if (!isPlain && (this.#rules === "legacy" || !isPlainInAnyRealm(item, prototype))) {
       this.#fail(`an instance of ${prototype.constructor?.name || "a class"}`);
     }
     if (Array.isArray(item)) {

@@ -15,7 +15,7 @@ import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { counterOf } from "../../base/logging/recurring.ts";
 import { NODE_DEFAULTS } from "../node/contract/option_table.ts";
-import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
+import { supports } from "../node/state/cluster_record.ts";
 import type { MemberStatus, ProposalRejected, ProposeError, WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
@@ -28,7 +28,7 @@ import { LegacyActions } from "./legacy_actions.ts";
 import type { Member } from "./member.ts";
 import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
 import { Migration } from "./migration.ts";
-import { FENCE_WRITER, formatOf, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
+import { FENCE_WRITER, type KeyRecord, type Part, StoreMachine, type StoreNode } from "./store_machine.ts";
 import {
   isPermanent,
   type Outcome,
@@ -88,7 +88,6 @@ interface Draft {
   readonly outcomes: Map<Request, Outcome>;
   /** The error for actions that add data, if the previous commit was rejected because a disk is nearly full. */
   readonly diskFull: ProposeError | null;
-  readonly clusterVersion: number;
 }
 
 /** What a commit is based on. */
@@ -201,7 +200,7 @@ export class Store {
         this.#turns.observe(part, isCommitted, clock.now());
         this.#wake();
       },
-      legacyApplied: (id, error) => this.#legacy.applied(id, error),
+      legacyApplied: (error) => this.#legacy.applied(error),
     });
     const { migrate } = options;
     this.migration = new Migration(
@@ -222,14 +221,9 @@ export class Store {
     this.#legacy = new LegacyActions({
       machine: this.machine,
       logger,
-      retries: this.#retries,
       appVersion,
-      initialState: initial,
       acceptsRejections: options.skipEntries !== undefined,
-      state: () => this.view.state,
       isAhead: () => this.#isAhead(),
-      newToken: () => this.#newHeader().token,
-      expire: (request) => this.#giveUp(request),
     });
   }
 
@@ -413,13 +407,9 @@ export class Store {
       throw new StoreError("ReducerThrew", machine.distrust);
     }
     if (!machine.isSealed) {
-      const format = formatOf(this.#node.status());
-      if (format === "legacy") this.#legacy.send(this.#requests);
-      if (format !== "current") return this.#waitForRollout("run this release of raftfold", isOldRelease);
       await this.#askForTurn(); // seals the log
       if (!machine.isSealed) return;
     }
-    if (this.#legacy.isInFlight) return wait(ROLLOUT_POLL_MS, this.#clock);
     if (this.#requests.size === 0 && !this.#needsUpgrade()) return this.#passTurn();
     if (this.#isAhead()) {
       const isBehind = ({ appVersion = 0, tieBreaker }: MemberStatus): boolean =>
@@ -427,7 +417,7 @@ export class Store {
       // If `migrate` throws, that alone keeps the rollout from finishing, so the actions fail with its error.
       const isLast = machine.state !== undefined && !this.#node.status().members.some(isBehind);
       if (isLast) this.migration.convert(machine.state, machine.version);
-      return this.#waitForRollout(`run appVersion ${this.#appVersion}`, isBehind);
+      return this.#waitForRollout(isBehind);
     }
     if (machine.version > this.#appVersion) {
       const versions = `The state has appVersion ${machine.version}, but this process runs ${this.#appVersion}`;
@@ -471,10 +461,11 @@ export class Store {
     this.#lastRetry = { term, at: this.#clock.now() };
   }
 
-  #waitForRollout(requirement: string, isBehind: (member: MemberStatus) => boolean): Promise<void> {
+  #waitForRollout(isBehind: (member: MemberStatus) => boolean): Promise<void> {
     const ids = this.#node.status().members.filter(isBehind).map(({ id }) => id).join(", ");
     const remedy = ids === "" ? "" : ` Upgrade or remove these nodes: ${ids}.`;
-    this.#obstacle = () => rolloutTimeout(`The action must wait until all processes ${requirement}.${remedy}`);
+    this.#obstacle = () =>
+      rolloutTimeout(`The action must wait until all processes run appVersion ${this.#appVersion}.${remedy}`);
     return wait(ROLLOUT_POLL_MS, this.#clock, this.#stopped.signal);
   }
 
@@ -509,7 +500,6 @@ export class Store {
     const { machine } = this;
     const began = this.#clock.now();
     const [header, from] = [this.#newHeader(), machine.state];
-    const { clusterVersion = FEATURE_VERSIONS.storeChanges } = this.#node.status();
     const diskFull = this.#diskFull;
     this.#diskFull = null;
     const draft: Draft = {
@@ -520,15 +510,14 @@ export class Store {
       keys: new Map(),
       outcomes: new Map(),
       diskFull,
-      clusterVersion,
     };
     let initial = "";
     if (machine.revision === 0) {
-      const patch = machine.json.diff(undefined, this.view.state, "state", clusterVersion);
+      const patch = machine.json.diff(undefined, this.view.state, "state");
       draft.state = machine.json.apply(undefined, patch);
       initial = `"initial":${JSON.stringify(patch)},`;
     } else if (this.view.state !== from) {
-      this.#add(draft, machine.json.diff(from, this.view.state, "state", clusterVersion));
+      this.#add(draft, machine.json.diff(from, this.view.state, "state"));
     }
     const [oldest] = this.#requests;
     const leading = oldest?.leading;
@@ -547,7 +536,7 @@ export class Store {
   }
 
   async #commit(draft: Draft, { began, from, header, initial, leading }: BatchStart): Promise<void> {
-    const [{ machine }, { clusterVersion }, version] = [this, draft, this.#appVersion];
+    const [{ machine }, version] = [this, this.#appVersion];
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
     const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},"patches":[${
@@ -561,7 +550,7 @@ export class Store {
         ? states.some((after, i) => grows(i === 0 ? from : states[i - 1], after, patches[i]))
         : from !== undefined || states.length > 0;
     machine.expected = { token: header.token, from, states, addsData };
-    const again = this.#isBusy && header.turnMs > 0 && !this.#isClosing && supports(clusterVersion, "keptTurns");
+    const again = this.#isBusy && header.turnMs > 0 && !this.#isClosing;
     const isChange = patches.length > 0 || draft.keys.size > 0;
     const noOps = isChange ? undefined : [...draft.outcomes.values()].filter(E.isRight).length;
     const parts = texts.map((text, index) => ({ ...header, again, noOps, index, count: texts.length, text }));
@@ -591,7 +580,7 @@ export class Store {
     const before = draft.state;
     try {
       const next = this.#reducer(before, text === null ? action : copyOf(action));
-      const patch = json.diff(before, next, "state", draft.clusterVersion);
+      const patch = json.diff(before, next, "state");
       const after = json.apply(before, patch);
       if (draft.diskFull !== null && after !== before && grows(before, after, JSON.stringify(patch))) {
         return this.#giveUp(request, draft.diskFull);
@@ -617,10 +606,10 @@ export class Store {
   #formerWritersField(): string {
     const { tokens } = this.machine;
     if (tokens.size <= MAX_FORMER_WRITERS) return "";
-    const { clusterVersion, members, removed = [] } = this.#node.status();
+    const { members, removed = [] } = this.#node.status();
     const kept = [FENCE_WRITER, ...members.map(({ id }) => id), ...removed];
     const former = [...tokens.keys()].filter((id) => !kept.includes(id)).slice(0, -MAX_FORMER_WRITERS);
-    return former.length > 0 && supports(clusterVersion, "ephemeralMembers") ? `"formerWriters":[${former}],` : "";
+    return former.length > 0 ? `"formerWriters":[${former}],` : "";
   }
 
   /** Keys follow the rules of the node's own: the newest are kept, and all that are younger than `rememberMs`. */
@@ -675,14 +664,13 @@ export class Store {
   #isAhead(): boolean {
     if (this.machine.version >= this.#appVersion) return false;
     const { appVersion = 0, clusterVersion = 0 } = this.#node.status();
-    // A custom transport may not report versions.
+    // Until the log has a cluster record, no appVersion is stored.
     return supports(clusterVersion, "record") && appVersion < this.#appVersion;
   }
 
   /** Whether a commit is due even without an action, to store the initial state or a migration, or to replace legacy actions. */
   #needsUpgrade(): boolean {
-    const { revision, state, version } = this.machine;
-    if (state === undefined && formatOf(this.#node.status()) === "legacy") return false;
+    const { revision, version } = this.machine;
     return (revision === 0 || version < this.#appVersion) && !this.#isAhead();
   }
 
@@ -722,10 +710,6 @@ function rejection(reason: WhyRejected): ProposalRejected {
 function grows(before: unknown, after: unknown, patch: string): boolean {
   const freed = sizeOf(before) - sizeOf(after);
   return freed <= 0 || patch.length > Math.max(freed, MAX_PART_LENGTH);
-}
-
-function isOldRelease({ version = 0 }: MemberStatus): boolean {
-  return !supports(version, "storeChanges");
 }
 
 /** Ignores the order of properties, because a client or a later release may build the same action in another order. */

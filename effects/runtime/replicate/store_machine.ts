@@ -14,9 +14,8 @@ import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
-import { FEATURE_VERSIONS, supports } from "../node/state/cluster_record.ts";
 import { jsonCodec } from "../../machine/json_codec.ts";
-import type { RaftNode, Status } from "../node/contract/raft_node.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Batch, Codec, StateMachine } from "../../machine/state_machine.ts";
 import { FrozenJson, serialize } from "./frozen_json.ts";
 import type { Patch } from "./json_patch.ts";
@@ -32,17 +31,6 @@ export const ENTRIES_PER_SNAPSHOT = 2_000;
  */
 export const FENCE_WRITER = 0;
 
-/**
- * Which commands may be proposed. It is `legacy` while a member may run a release without cluster version 4, and
- * `pending` while the leader is about to raise the version.
- */
-export function formatOf({ clusterVersion = 0, members }: Status): "current" | "legacy" | "pending" {
-  if (supports(clusterVersion, "storeChanges")) return "current";
-  // A new cluster does not wait for the members that have never connected.
-  const assumed = supports(clusterVersion, "record") ? 0 : FEATURE_VERSIONS.storeChanges;
-  return members.some(({ version = assumed }) => !supports(version, "storeChanges")) ? "legacy" : "pending";
-}
-
 /** The changes of one batch of actions. */
 export interface Commit {
   /** In the first commit, the state before `patches`. */
@@ -53,7 +41,7 @@ export interface Commit {
   /** How many of the oldest idempotency keys expire. The writer decides, so replicas need no common settings. */
   readonly expiredKeys: number;
   readonly keys: readonly KeyRecord[];
-  /** Former ephemeral members whose tokens are dropped, from cluster version 7. */
+  /** Former ephemeral members whose tokens are dropped. */
   readonly formerWriters?: readonly NodeId[];
 }
 
@@ -79,7 +67,7 @@ export interface Part {
   readonly count: number;
   /** How long other writers should wait for this one when it is its turn. With 0, it needs no turn. */
   readonly turnMs: number;
-  /** Whether the writer of this commit keeps a place in the queue of turns, from cluster version 6. */
+  /** Whether the writer of this commit keeps a place in the queue of turns. */
   readonly again?: boolean;
   /** Marks a commit that changes nothing, with the number of its acknowledged actions. The store's own commits have 0. */
   readonly noOps?: number;
@@ -118,7 +106,7 @@ export interface StoreObserver {
   /** Called for each part, except the duplicates of a commit that was applied. */
   partApplied(part: Part, isCommitted: boolean): void;
   /** Called for each legacy action. Applying waits for the result. */
-  legacyApplied(id: string, error: StoreError | null): void | Promise<void>;
+  legacyApplied(error: StoreError | null): void | Promise<void>;
 }
 
 /** What a snapshot holds besides the state. Older releases ignore it. */
@@ -293,18 +281,18 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     this.#staged.clear();
   }
 
-  async #applyLegacy({ action, id, initial }: LegacyAction): Promise<StoreReply> {
+  async #applyLegacy({ action, initial }: LegacyAction): Promise<StoreReply> {
     if (this.isSealed) return SEALED;
     if (this.state === undefined) this.#state = this.json.freeze(initial, "initialState");
     const before = this.state;
     let error: StoreError | null = null;
     try {
-      this.#state = this.json.freeze(this.#reducer(before, action), "state", before, FEATURE_VERSIONS.record);
+      this.#state = this.json.freeze(this.#reducer(before, action), "state", before, "legacy");
     } catch (thrown) {
       error = reducerError(thrown);
     }
     if (this.state !== before) this.#observer.changed(this.state, 0, this.revision);
-    await this.#observer.legacyApplied(id, error);
+    await this.#observer.legacyApplied(error);
     return error && { reason: error.reason, message: error.message };
   }
 }

@@ -74,10 +74,3 @@ serverTest("an invalid expiry, or one outside the default column family, is reje
   assertStringIncludes(message, "default");
   assertEquals(node.asked, []);
 });
-
-serverTest("ttl is refused until every member supports it", async ({ ask, node }) => {
-  node.about = { time: undefined };
-  const { message } = await assertProblem(await ask("PUT", "/kv/a?ttl=1", { body: JSON_BODY }), 501, "NotUnderstood");
-  assertStringIncludes(message, "Upgrade all nodes");
-  assertEquals((await ask("PUT", "/kv/a", { body: JSON_BODY })).status, 204);
-});

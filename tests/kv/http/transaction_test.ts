@@ -112,8 +112,3 @@ serverTest("the total size of the values that a transaction reads is limited", a
   );
   assertEquals(error.member, "do.8");
 });
-
-serverTest("transactions are refused until every member supports them", async (subject) => {
-  subject.node.about = { time: undefined };
-  await assertProblem(await post(subject, { do: [] }), 501, "NotUnderstood");
-});

@@ -137,7 +137,6 @@ describe("a blocked client", LANDING, () => {
     for (const ttl of ["", "EXPIRE k 100\n"]) {
       const name = `returns the elements${ttl && " and the TTL"} if it disconnects during ${pop.slice(0, 40)}`;
       withClients(`${name} after ${push.slice(0, 25)}`, async ({ node }, client, writer) => {
-        node.about = { clusterVersion: 4 };
         const range = push[0] === "Z" ? "ZRANGE k 0 -1 WITHSCORES" : "LRANGE k 0 -1";
         const contents = () => ask(writer, `${range}\nPEXPIRETIME k\nDBSIZE\n`);
         await ask(writer, `${push}\n${ttl}`);
@@ -160,15 +159,13 @@ describe("a blocked client", LANDING, () => {
   });
 
   withClients("does not return the TTL to a list that was created since", async ({ node }, client, writer) => {
-    node.about = { clusterVersion: 4 };
     await ask(writer, "RPUSH k a\nEXPIRE k 100\n");
     await disconnectDuring("BLPOP k 0", node, client, () => ask(writer, "RPUSH k b\n"));
     take(writer);
     assertEquals(await ask(writer, "LRANGE k 0 -1\nTTL k\n"), "*2 $1 a $1 b :-1");
   });
 
-  withClients("gets a plain reply from a key with a TTL", async ({ node }, client) => {
-    node.about = { clusterVersion: 4 };
+  withClients("gets a plain reply from a key with a TTL", async (_, client) => {
     await ask(client, "RPUSH k a\nEXPIRE k 100\n");
     assertEquals(await ask(client, "BLPOP k 0\n"), "*2 $1 k $1 a");
   });
@@ -195,7 +192,6 @@ describe("a blocked client", LANDING, () => {
   });
 
   withClients("gets a large job in a later entry than the jobs before it", async (setup, writer) => {
-    setup.node.about = { clusterVersion: 4 };
     const [job, workers] = ["j".repeat(600_000), []] as [string, FakeSocket[]];
     for (let i = 0; i < 6; i++) await ask(workers[i] = await setup.connect(), "BLPOP l 0\n");
     await setup.node.propose({
@@ -229,7 +225,6 @@ describe("a blocked client", LANDING, () => {
     withClients(
       `${isAlive ? "waits for" : "overtakes"} a ${isAlive ? "live" : "silent"} earlier client of another node`,
       async ({ clock, node }, client, writer) => {
-        node.about = { clusterVersion: 4 };
         const remotePop = (ticket: string) =>
           node.propose({ type: "Run", cf: "default", calls: [{ ...callOf(["blpop", "l", 0]), ticket }] });
         for (const ticket of isAlive ? ["2.1"] : ["2.1", "3.1"]) await remotePop(ticket);

@@ -10,7 +10,7 @@ import {
 } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
+import type { KvReply } from "../../../effects/kv/machine/command.ts";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
 import { FakeNode } from "../fake_node.ts";
 import { CLUE, request, TestClient, turn } from "./test_client.ts";
@@ -308,31 +308,6 @@ Deno.test("HELLO 3 with a wrong password leaves the protocol as it was", async (
   assertMatch(await redis.ask("HELLO 3"), /^-NOAUTH HELLO /);
   assertEquals(await redis.ask("AUTH sesame"), "+OK\r\n");
   assertEquals(await redis.ask("GET a"), "$-1\r\n");
-});
-
-Deno.test("newer commands are refused until every member supports them", async () => {
-  const redis = new TestClient();
-  redis.node.about = { time: undefined, clusterVersion: 1 };
-  const refused = "-ERR a member may run a release that lacks this command: upgrade every node first\r\n";
-  const lines = [
-    "GETDEL k",
-    "MSETNX k v",
-    "SETRANGE k 1 v",
-    "INCRBYFLOAT k 1",
-    "RENAME a b",
-    "RENAMENX a b",
-    "COPY a b",
-    "SET k v EX 1",
-    "GETEX k EX 1",
-    "EXPIRE k 1",
-    "PERSIST k",
-    "SETBIT k 1 1",
-  ];
-  for (const line of lines) assertEquals(await redis.ask(line), refused, line);
-  const harmless: KvCommand = { type: "Delete", cf: "default", keys: [] };
-  assertEquals(redis.node.operations, lines.map(() => harmless)); // The no-op would add the first timestamp.
-  redis.node.about = {};
-  assertEquals(await redis.ask("MSETNX k v"), ":1\r\n");
 });
 
 landingTest("expired keys that are not yet deleted do not hide later keys", async () => {

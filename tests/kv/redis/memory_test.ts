@@ -13,15 +13,11 @@ const MIB = 1 << 20;
 const partialSet = (bytes: number): string => `*3\n$3\nSET\n$1\nk\n$${bytes}\n${"v".repeat(bytes - 1)}`;
 
 describe("the cluster's limits", () => {
-  it("are stored only once every member can apply them", async () => {
+  it("follow the budget until they are set", async () => {
     const setup = new Setup({ memoryBytes: 256 * MIB });
     const client = await setup.connect();
-    assertEquals(await ask(client, "RPUSH l a\nCONFIG GET request-max-memory\n"), ":1 *2 $18 request-max-memory $1 0");
-    assertMatch(await ask(client, "CONFIG SET request-max-memory 1gb\n"), /upgrade every node/);
-    setup.node.about = { clusterVersion: 4 };
-    setup.clock.time += 2_000;
-    await ask(client, "RPUSH l b\n");
-    assertMatch(await ask(client, "CONFIG GET request-max-memory\n"), / 33554432$/);
+    await ask(client, "RPUSH l a\n");
+    assertMatch(await ask(client, "CONFIG GET request-max-memory\n"), / 67108864$/);
     assertMatch(
       await ask(client, "CONFIG SET request-max-memory 1gb\nCONFIG GET request-max-memory\n"),
       / 1073741824$/,
@@ -29,18 +25,14 @@ describe("the cluster's limits", () => {
     await setup.server.close();
   });
 
-  it("allow reads the whole budget, and writes two thirds once every member agrees", async () => {
+  it("allow reads the whole budget, and writes two thirds", async () => {
     const setup = new Setup({ memoryBytes: 256 * MIB });
-    setup.node.about = { clusterVersion: 4 };
     const client = await setup.connect();
     const limitIn = async (command: string): Promise<string | undefined> => {
       let reply = await ask(client, `${command} "local t = {} for i = 1, 20 do t[i] = ('x'):rep(7e6) end" 0\n`);
       while (reply === "") reply = await ask(client, "");
       return /more than (\d+) MiB of memory/.exec(reply)?.[1];
     };
-    assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["32", "96"]);
-    setup.node.about = { clusterVersion: 5 };
-    await shareBudget(setup.node, 256 * MIB, false);
     assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["64", "96"]);
     await ask(client, "CONFIG SET request-max-memory 2mb\n");
     assertEquals([await limitIn("EVAL"), await limitIn("EVAL_RO")], ["2", "2"]);
@@ -63,7 +55,6 @@ describe("the cluster's limits", () => {
 
   it("retry a call that did not fit into a shared log entry, unless a later one has started", async () => {
     const setup = new Setup();
-    setup.node.about = { clusterVersion: 4 };
     const client = await setup.connect();
     await ask(client, "CONFIG SET request-max-memory 1mb\n");
     const big = ["eval", "redis.call('set', KEYS[1], ('x'):rep(140000))", 1];
@@ -86,7 +77,6 @@ describe("the cluster's limits", () => {
 
   it("are named by every command that exceeds them", async () => {
     const setup = new Setup();
-    setup.node.about = { clusterVersion: 4 };
     const client = await setup.connect();
     await ask(client, "SETRANGE big 2000000 x\nCONFIG SET request-max-memory 1mb\n");
     for (
@@ -100,12 +90,11 @@ describe("the cluster's limits", () => {
 
   it("forget the budget of a removed member, and of a node that no longer has one", async () => {
     const { node, server } = new Setup();
-    node.about = { clusterVersion: 4 };
     const other = { id: 2, propose: node.propose.bind(node), read: node.read.bind(node), status: () => node.status() };
     assertEquals([await shareBudget(node, Infinity, false), node.operations], [undefined, []]);
     await shareBudget(other, 256 * MIB, false);
     assertEquals((await shareBudget(node, 512 * MIB, false))?.budgets, { 1: 512 * MIB, 2: 256 * MIB });
-    node.about = { clusterVersion: 4, members: node.status().members.filter(({ id }) => id !== 2) };
+    node.about = { members: node.status().members.filter(({ id }) => id !== 2) };
     assertEquals((await shareBudget(node, 512 * MIB, false))?.budgets, { 1: 512 * MIB });
     assertEquals((await shareBudget(node, Infinity, false))?.isStrict, false);
     await server.close();
@@ -113,7 +102,6 @@ describe("the cluster's limits", () => {
 
   it("reject a request or transaction of too many words before it is proposed", async () => {
     const setup = new Setup();
-    setup.node.about = { clusterVersion: 4 };
     const client = await setup.connect();
     await ask(client, "CONFIG SET request-max-memory 1mb\n");
     const del = (count: number): string => `*${count + 1}\n$3\nDEL\n${"$1\nk\n".repeat(count)}`;

@@ -7,7 +7,7 @@ import { startThree } from "../cluster.ts";
 import { rejection } from "../fake_node.ts";
 import { readReply } from "./real_clients.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
-import { bytes, request, TestClient } from "./test_client.ts";
+import { bytes, request } from "./test_client.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 Deno.test("channel and pattern subscribers receive messages", async () => {
@@ -193,12 +193,6 @@ Deno.test("subscriptions are limited in size, and a subscriber never counts as i
   const next = await setup.connect();
   assertEquals([subscriber.closed, idle.closed, await ask(next, "PING\n")], [false, true, "+PONG"]);
   await setup.server.close();
-});
-
-Deno.test("PUBLISH is refused until every member supports it", async () => {
-  const redis = new TestClient();
-  redis.node.about = { time: undefined, clusterVersion: 1 };
-  assertMatch(await redis.ask("PUBLISH a 1"), /^-ERR a member may run a release/);
 });
 
 landingTest(

@@ -4,16 +4,15 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { mayGrow } from "../../../effects/kv/machine/growth.ts";
-import { FEATURE_VERSIONS, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
 import { TIGHTEST_DISK } from "../../../effects/runtime/node/contract/disk_reserve.ts";
 import { right } from "../../support/either.ts";
 import { rejection } from "../fake_node.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 
 /** Makes the node reject growing commands, and apply the others as a replica decodes them. */
-function fillDisk({ clock, node }: Setup, freeBytes: number, clusterVersion = SUPPORTED_VERSION): void {
+function fillDisk({ clock, node }: Setup, freeBytes: number): void {
   const tightest = { [TIGHTEST_DISK]: { freeBytes, totalBytes: 4e7, reserveBytes: 4e6 } };
-  node.about = { clusterVersion, diskFull: [2], ...tightest };
+  node.about = { diskFull: [2], ...tightest };
   const propose = node.propose.bind(node);
   node.propose = async (command) =>
     mayGrow(command)
@@ -47,14 +46,6 @@ Deno.test("on a full disk, a script's first write may add a little to a key that
   fillDisk(setup, 3e6);
   assertEquals(await ask(client, script("return redis.call('hset', 'meta', 'paused', 1)")), ":1");
   assertMatch(await ask(client, script("return redis.call('hset', 'meta', 'x', string.rep('x', 300))")), /^-DISKFULL/);
-  await setup.server.close();
-});
-
-Deno.test("scripts are rejected on a full disk while a member cannot restrict them", async () => {
-  const setup = new Setup();
-  const client = await setup.connect();
-  fillDisk(setup, 3e6, FEATURE_VERSIONS.kvFullDiskScripts - 1);
-  assertMatch(await ask(client, script("return 1")), /^-DISKFULL/);
   await setup.server.close();
 });
 
@@ -94,7 +85,6 @@ Deno.test("a script may still set a flag while a flush has taken the free space,
 
 async function withTokens(readPassword = (): O.Option<string> => O.some("r")) {
   const setup = new Setup({ password: () => O.some("w"), readPassword, limits: { maxCursors: 1 } });
-  setup.node.about = { clusterVersion: 5 };
   const [writer, reader] = [await setup.connect(), await setup.connect()];
   await ask(writer, "AUTH w\nRPUSH l a\n");
   await ask(reader, "AUTH r\n");

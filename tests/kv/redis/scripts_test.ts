@@ -205,18 +205,6 @@ Deno.test("writes before a script's own error are kept, as in Redis", async () =
   assertEquals(await ask(redis, "GET", "a"), "$1 1");
 });
 
-Deno.test("a script can be the first request to a new cluster", async () => {
-  const redis = new TestClient();
-  const { node } = redis;
-  const { propose } = node;
-  node.about = { time: undefined, clusterVersion: 1 }; // Until the first entry is applied.
-  node.propose = (command) => {
-    node.about = {};
-    return propose.call(node, command);
-  };
-  assertEquals(await ask(redis, "EVAL", "return redis.call('BITOP', 'NOT', 'to', 'from')", "0"), ":0");
-});
-
 Deno.test("a script can catch the error of a command", async () => {
   const script = "local reply = redis.pcall('incrby', 'a', 'x') return {reply.err, pcall(redis.call, 'get')}";
   assertMatch(await evaluate(script), /^\*3 \$\d+ ERR value is not an integer or out of range \$-1 /);

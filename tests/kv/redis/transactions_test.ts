@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import { bytes } from "../../support/bytes.ts";
 import { apply, set } from "../store/kv_support.ts";
-import { rejection } from "../fake_node.ts";
+import { FakeNode, rejection } from "../fake_node.ts";
 import { request, TestClient } from "./test_client.ts";
 
 const ABORTED = "-EXECABORT Transaction discarded because of previous errors.\r\n";
@@ -186,9 +186,8 @@ Deno.test("AskAll limits the total size of its values", async () => {
   await assertRejects(async () => await ask(9), Error, "more than 64 MiB");
 });
 
-Deno.test("during an upgrade, a failed read discards the whole transaction", async () => {
-  const redis = new TestClient();
-  redis.node.about = { clusterVersion: 2 };
+Deno.test("on a store without collections, a failed read discards the whole transaction", async () => {
+  const redis = new TestClient({ node: new FakeNode(undefined, { keepsCollections: false }) });
   const { read } = redis.node;
   redis.node.read = (query, options) => {
     if (query.type === "AskAll" && query.queries[0].keys[0].length > 1) {

@@ -1,5 +1,5 @@
 // Minimal reproductions of bugs found by simulation.
-import { assert, assertEquals, assertGreaterOrEqual } from "@std/assert";
+import { assert, assertEquals, assertGreaterOrEqual, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
@@ -105,7 +105,7 @@ Deno.test("a disk failure during a snapshot stops the node and settles compact()
     await cluster.leader();
     for (let i = 0; i < 20; i++) await cluster.waitFor(node.propose(1));
     disk.fail(type);
-    assertEquals(await cluster.waitFor(node.compact()), 0);
+    await assertRejects(() => cluster.waitFor(node.compact()), Error, "the log was not compacted");
     assertEquals((await cluster.waitFor(node.stopped)).type, "StorageFailed");
     await cluster.close();
   }

@@ -186,11 +186,11 @@ describe("FrozenJson", () => {
     }
   });
 
-  it("keeps an object without a prototype, once every member can", async () => {
+  it("keeps an object without a prototype, except in the replay of an action", async () => {
     const json = new FrozenJson();
     const words = Object.assign(Object.create(null), { a: 1 });
     assertEquals((await restored(json, json.freeze({ words }, "state"))).words.constructor, undefined);
-    assertEquals(json.diff(undefined, { words }, "state", 4), { words: { a: 1 } });
+    assertEquals(json.diff(undefined, { words }, "state", "legacy"), { words: { a: 1 } });
   });
 
   it("edits a long array repeatedly, also from an earlier version of it", () => {

@@ -14,7 +14,7 @@ import { exactly } from "../../../base/input/json.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
-import { type Call, type HttpResult, propose, proposeIfSupported, read, throwUnexpectedReply } from "../call.ts";
+import { type Call, type HttpResult, propose, read, throwUnexpectedReply } from "../call.ts";
 import { bytesOf, familyOf, stringOf } from "../encoding.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../../../runtime/http/conditions.ts";
 import { EXPIRES_HEADER, EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
@@ -71,7 +71,7 @@ export function storeValue(
   const set = { key, value, condition, returnOld: false };
   return lifetime.type === "Forever"
     ? propose(call, { type: "Set", cf, ...set }, options, use)
-    : proposeIfSupported(call, { type: "SetLiving", cf: "default", ...set, lifetime }, options, use);
+    : propose(call, { type: "SetLiving", cf: "default", ...set, lifetime }, options, use);
 }
 
 /** Deletes a key and reports whether it existed, or responds with 412 if the precondition fails. */

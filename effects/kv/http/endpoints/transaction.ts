@@ -21,7 +21,7 @@ import { both } from "../../../runtime/http/query_string.ts";
 import { exactly, integerBetween } from "../../../base/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Executed, Expectation, TransactionStep } from "../../machine/command.ts";
-import { type Call, type HttpResult, proposeIfSupported, throwUnexpectedReply } from "../call.ts";
+import { type Call, type HttpResult, propose, throwUnexpectedReply } from "../call.ts";
 import { expiryOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "../expiry.ts";
 import { JsonBytes, jsonOf, withJson } from "../json_body.ts";
 
@@ -106,7 +106,7 @@ function execute(
 ): HttpResult {
   const steps = parts.flatMap(({ steps }) => steps);
   const transaction = { type: "Transaction", cf: "default", expected, steps, allOrNothing: true } as const;
-  return proposeIfSupported(call, transaction, options, (reply) => {
+  return propose(call, transaction, options, (reply) => {
     if (reply.type !== "Executed") return throwUnexpectedReply(reply);
     return reply.executed ? resultsReply(call, parts, reply) : E.left(abortReason(reply, parts));
   });

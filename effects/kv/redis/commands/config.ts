@@ -1,5 +1,4 @@
 // CONFIG GET, and CONFIG SET for the cluster's request limits.
-import { supports } from "../../../runtime/node/state/cluster_record.ts";
 import type { Bytes } from "../../../../core/entry.ts";
 import { keyword } from "../../commands/parse.ts";
 import { MIN_SETTINGS } from "../../commands/server.ts";
@@ -11,7 +10,6 @@ import { DEFAULT_INSTRUCTIONS } from "../../machine/cluster_limits.ts";
 import type { ClusterLimits } from "../../machine/query.ts";
 import { storedLimits } from "../../share_budget.ts";
 import { alone } from "../action.ts";
-import { NOT_UPGRADED } from "../backend.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
 
@@ -45,13 +43,13 @@ export const CONFIG: CommandSpec = container(
     group: "server",
     complexity: "O(1)",
     arguments: [{ name: "parameter", type: "string" }, { name: "value", type: "string" }],
-    interpret: ([name, action, parameter, value, ...more], { server: { backend, node } }) =>
+    interpret: ([name, action, parameter, value, ...more], { server: { backend } }) =>
       alone(async () => {
         if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(parameter);
         if (more.length > 0) return wrongArity("config|set");
         const refusal = await backend.probe();
         if (refusal !== undefined) return refusal;
-        if (!backend.hasEngine || !supports(node.status().clusterVersion, "kvLimits")) return NOT_UPGRADED;
+        if (!backend.hasEngine) return error("ERR a store without keepsCollections cannot keep settings");
         const reply = await backend.run({ requests: [[name, action, parameter, withoutUnit(value)]] });
         await backend.checkLimits();
         return reply;

@@ -1,5 +1,5 @@
 // The RAFT command, for cluster administration.
-import { reasonOf } from "../../../base/problem.ts";
+import { Problem } from "../../../base/problem.ts";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
@@ -55,8 +55,7 @@ export const RAFT: CommandSpec = container(
       [],
       (_, { server }) => ({
         type: "RunAlone",
-        run: () =>
-          server.node.compact().then(integer, (cause) => error(`ERR ${reasonOf(cause).replaceAll(/\s+/g, " ")}`)),
+        run: () => server.node.compact().then(integer, snapshotError),
       }),
     ),
   ],
@@ -187,4 +186,10 @@ function subcommand(
     arguments: args,
     interpret,
   };
+}
+
+/** Any other exception is an internal error, which the server logs. */
+function snapshotError(cause: unknown): RespReply {
+  if (!(cause instanceof Problem)) throw cause;
+  return error(`ERR ${cause.message.replaceAll(/\s+/g, " ")}`);
 }

@@ -45,18 +45,6 @@ export const FEATURE_VERSIONS = {
   record: 3,
   /** Replicas have the same digest at the same index. */
   integrityChecks: 3,
-  kvEngine: 3,
-  /** The commands of `replicate` that hold changes instead of actions. */
-  storeChanges: 4,
-  kvLimits: 4,
-  kvTickets: 4,
-  bareObjects: 5,
-  datedFence: 5,
-  kvGuestScripts: 5,
-  kvFullDiskScripts: 5,
-  kvMemoryDefault: 5,
-  keptTurns: 6,
-  kvDiskAllowance: 6,
   /** The ephemeral members in the cluster record. */
   ephemeralMembers: 7,
   /** Voters that await their next promotion after a joint change. */

@@ -1,28 +1,26 @@
-// Scripts, transactions and cursors across nodes and across a rolling upgrade.
+// Scripts, transactions and cursors across nodes, and on a store without collections.
 import { assertEquals, assertMatch } from "@std/assert";
 import { beforeAll, describe, it } from "@std/testing/bdd";
-import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import { loadLua } from "../../../effects/kv/lua/mod.ts";
+import { FakeNode } from "../fake_node.ts";
 import { set } from "../store/kv_support.ts";
 import { TestClient } from "./test_client.ts";
 
-function mixedCluster(): TestClient {
-  const redis = new TestClient();
-  redis.node.about = { clusterVersion: 2 };
-  return redis;
+function plainStore(): TestClient {
+  return new TestClient({ node: new FakeNode(undefined, { keepsCollections: false }) });
 }
 
-describe("before every member is upgraded", () => {
+describe("on a store without collections", () => {
   beforeAll(async () => void await loadLua());
 
   it("scripts work without a Run entry, and collections are refused", async () => {
-    const redis = mixedCluster();
+    const redis = plainStore();
     await redis.ask("MSET a 1 b 2");
     const script =
       "redis.call('rename', 'a', 'c') return {redis.call('incr', 'c'), redis.call('dbsize'), redis.call('keys', '*')}";
     assertEquals(await redis.ask(`EVAL "${script}" 0`), "*3\r\n:2\r\n:2\r\n*2\r\n$1\r\nb\r\n$1\r\nc\r\n");
     assertEquals(await redis.ask("MGET a c"), "*2\r\n$-1\r\n$1\r\n2\r\n");
-    assertMatch(await redis.ask("LPUSH l a"), /^-ERR the list type is unavailable until every node is upgraded/);
+    assertMatch(await redis.ask("LPUSH l a"), /^-ERR the list type needs a store with keepsCollections/);
     await redis.ask("SCAN 0 COUNT 1");
     assertEquals(redis.node.operations.filter(({ type }) => type === "Run"), []);
   });
@@ -34,7 +32,7 @@ describe("before every member is upgraded", () => {
     ]]
   ) {
     it(`a script runs again if its read was stale: ${script}`, async () => {
-      const redis = mixedCluster();
+      const redis = plainStore();
       const { node } = redis;
       const { read } = node;
       await redis.ask("SET k 0");
@@ -45,28 +43,6 @@ describe("before every member is upgraded", () => {
       );
     });
   }
-
-  it("a script that the end of the upgrade overtakes sees the collections of other clients", async () => {
-    const redis = mixedCluster();
-    const { node } = redis;
-    const { read } = node;
-    const requests = [["HSET", "h", "f", "v"].map(fromLatin1)];
-    node.read = async (query) => {
-      node.read = read;
-      node.about = {};
-      await node.propose({ type: "Run", cf: "default", calls: [{ requests }] });
-      return await node.read(query);
-    };
-    assertEquals(await redis.ask(`EVAL "return redis.call('hget', 'h', 'f')" 0`), "$1\r\nv\r\n");
-  });
-
-  it("loaded scripts and watches survive the end of the upgrade", async () => {
-    const redis = mixedCluster();
-    const [, sha] = (await redis.ask('SCRIPT LOAD "return 7"')).split("\r\n");
-    await redis.ask("WATCH k");
-    redis.node.about = {};
-    assertEquals(await redis.ask(`EVALSHA ${sha} 0\r\nSET k 1\r\nMULTI\r\nEXEC`), ":7\r\n+OK\r\n+OK\r\n*-1\r\n");
-  });
 });
 
 describe("behind a load balancer", () => {
