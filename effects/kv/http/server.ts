@@ -1,8 +1,10 @@
 // RaftKV's HTTP server.
+import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../base/clock/clock.ts";
 import {
+  BOOLEAN,
   CLOCK,
   FUNCTION,
   implementing,
@@ -24,6 +26,7 @@ import type { Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
+import { checkExposure } from "../exposure.ts";
 import type { KvNode } from "./call.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
@@ -43,6 +46,8 @@ export interface HttpServerOptions {
    * Returns the bearer token that clients must send. Called on every request, so it can be rotated. Default: no token.
    */
   readonly token?: () => Option<string>;
+  /** Allows an address other than loopback without a `token`. Default: false. */
+  readonly insecure?: boolean;
   /** Returns a token that only allows reading. Default: none. */
   readonly readToken?: () => Option<string>;
   /** Returns the token that membership changes, backups and other administration require. Default: `token` allows them. */
@@ -75,6 +80,7 @@ const OPTION_TABLE: OptionTable<HttpServerOptions> = {
   node: required(implementing("a running node of kvStateMachine", "propose")),
   clock: required(CLOCK),
   token: secret(FUNCTION),
+  insecure: BOOLEAN,
   readToken: secret(FUNCTION),
   adminToken: secret(FUNCTION),
   hosts: STRINGS,
@@ -87,9 +93,11 @@ const OPTION_TABLE: OptionTable<HttpServerOptions> = {
   tls: SERVER_TLS,
 };
 
-/** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
-export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
-  return limitedHttpServer(decodeOrThrow(options, OPTION_TABLE), {});
+/** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound, or needs a token. */
+export function httpServer(given: HttpServerOptions): Either<Problem, HttpServer> {
+  const options = decodeOrThrow(given, OPTION_TABLE);
+  const allowed = checkExposure(options, "token", options.token);
+  return E.isLeft(allowed) ? allowed : limitedHttpServer(options, {});
 }
 
 /** How `serve` keeps its HTTP server within the process's file descriptors and memory. */

@@ -22,6 +22,8 @@ export interface RespServerOptions {
    * Default: none.
    */
   readonly password?: () => Option<string>;
+  /** Allows an address other than loopback without a `password`. Default: false. */
+  readonly insecure?: boolean;
   /** Returns a password that only allows reading. Default: none. */
   readonly readPassword?: () => Option<string>;
   /** Returns the password that `RAFT` changes and other administration require. Default: `password` allows them. */

@@ -22,6 +22,7 @@ import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/tra
 import { cannotListen } from "../../runtime/http/cannot_listen.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { currentOf, SERVER_TLS } from "../../runtime/http/server_certificate.ts";
+import { checkExposure } from "../exposure.ts";
 import { allCommands } from "./all_commands.ts";
 import { Backend } from "./backend.ts";
 import { BlockedClients } from "./blocked_clients.ts";
@@ -53,6 +54,7 @@ const OPTION_TABLE: OptionTable<RespServerOptions> = {
   listen: required(STRING),
   node: required(implementing("a running node of kvStateMachine", "propose")),
   password: secret(FUNCTION),
+  insecure: BOOLEAN,
   readPassword: secret(FUNCTION),
   adminPassword: secret(FUNCTION),
   tls: SERVER_TLS,
@@ -73,6 +75,8 @@ const OPTION_TABLE: OptionTable<RespServerOptions> = {
 export function respServer(given: RespServerOptions): Either<Problem, RespServer> {
   const options = decodeOrThrow(given, OPTION_TABLE);
   const { listen, tls } = options;
+  const allowed = checkExposure(options, "password", options.password);
+  if (E.isLeft(allowed)) return allowed;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   try {

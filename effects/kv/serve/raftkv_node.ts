@@ -316,6 +316,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       const passwords = { password: token, readPassword: readToken, adminPassword: adminToken };
       const options = {
         ...passwords,
+        insecure: true, // the command has checked its addresses
         limits,
         logger,
         memoryBytes,

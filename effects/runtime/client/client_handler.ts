@@ -132,5 +132,5 @@ export interface AccessOptions {
 /** Applies the defaults and loads the token. Throws if a configured token is missing or empty. */
 function accessRules(options: AccessOptions, clock: Clock, logger: Logger): AccessRules {
   const { hosts = [], insecure = false, origins = [], token } = options;
-  return { hosts, insecure, origins, token: orThrow(loadToken(token, clock, logger)) };
+  return { hosts, insecure, origins, readsProxyHeaders: true, token: orThrow(loadToken(token, clock, logger)) };
 }

@@ -11,6 +11,8 @@ import { authorize, type Rights, type Tokens } from "./token.ts";
 export interface AccessRules extends Tokens {
   /** Whether other machines are served without a token. */
   readonly insecure: boolean;
+  /** Whether a request counts as remote if a proxy's header says so. Default: false. */
+  readonly readsProxyHeaders?: boolean;
   /** Host names that are served without a token, in addition to loopback names. */
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
@@ -43,7 +45,10 @@ export class AccessPolicy {
     const denied = authorize(request, this.#rules, needed);
     // A rebinding page does not know the token, so the Host needs no check.
     if (O.isSome(denied) || O.isSome(this.#rules.token())) return denied;
-    if (!this.#rules.insecure && isRemote(request, connection)) return O.some(FORBIDDEN_CLIENT);
+    const { insecure, readsProxyHeaders } = this.#rules;
+    if (!insecure && (isRemote(request, connection) || (readsProxyHeaders && isForwardedFromRemote(request)))) {
+      return O.some(FORBIDDEN_CLIENT);
+    }
     if (authority === this.#allowedAuthority) return O.none;
     const hostname = hostnameOf(authority);
     if (!this.#allowsHost(hostname)) return O.some(forbiddenHost(hostname));
@@ -111,7 +116,21 @@ interface ConnectionInfo {
 function isRemote(request: Request, connection: unknown): boolean {
   const { incoming, remoteAddr, requestIP }: ConnectionInfo = Object(connection);
   const peer = remoteAddr?.hostname ?? requestIP?.call(connection, request)?.address ?? incoming?.socket?.remoteAddress;
-  return peer !== undefined && !isLoopback(peer.replace(/^::ffff:/, ""));
+  return peer !== undefined && !isLocal(peer);
+}
+
+/** A local proxy makes every client look local. A client that forges these headers only locks itself out. */
+function isForwardedFromRemote({ headers }: Request): boolean {
+  const listed = ["x-forwarded-for", "x-real-ip"].flatMap((name) => headers.get(name)?.split(",") ?? []);
+  const forwarded = Array.from(
+    (headers.get("forwarded") ?? "").matchAll(/\bfor="?([^";,]+)/gi),
+    ([, client]) => client,
+  );
+  return [...listed, ...forwarded].some((client) => !isLocal(hostnameOf(client.trim())));
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(address.replace(/^::ffff:/, ""));
 }
 
 function forbiddenOrigin(origin: string): HttpProblem {

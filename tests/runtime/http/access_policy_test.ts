@@ -46,6 +46,21 @@ describe("AccessPolicy", () => {
     assertEquals(names.map((name) => statusOf(name, { insecure: true, hosts: ["kv.example"] })), [200, 200, 200, 403]);
   });
 
+  it("refuses a client that a local proxy reports as remote, unless it has the token", () => {
+    const rules = { readsProxyHeaders: true };
+    const remote: HeadersInit[] = [
+      { "x-forwarded-for": "127.0.0.1, 192.0.2.1" },
+      { "x-real-ip": "2001:db8::1" },
+      { forwarded: 'proto=https;For="[2001:db8::1]:80"' },
+    ];
+    const local: HeadersInit[] = [{}, { "x-forwarded-for": "::ffff:127.0.0.1, ::1" }, { forwarded: 'for="[::1]:80"' }];
+    assertEquals(remote.map((headers) => statusOf("localhost", rules, headers)), [403, 403, 403]);
+    assertEquals(local.map((headers) => statusOf("localhost", rules, headers)), [200, 200, 200]);
+    assertEquals(statusOf("localhost", { ...rules, insecure: true }, remote[0]), 200);
+    const withToken = { "x-real-ip": "192.0.2.1", authorization: "Bearer secret" };
+    assertEquals(statusOf("localhost", { ...rules, token: () => O.some("secret") }, withToken), 200);
+  });
+
   it("checks the token instead of the Host when there is one", () => {
     const rules = { token: () => O.some("secret") };
     assertEquals(statusOf("kv.example", rules, { authorization: "Bearer secret" }), 200);
