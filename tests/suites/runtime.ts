@@ -102,6 +102,7 @@ import "../runtime/replicate/frozen_json_test.ts";
 import "../runtime/replicate/growth_test.ts";
 import "../runtime/replicate/guide_test.ts";
 import "../runtime/replicate/job_grace_test.ts";
+import "../runtime/replicate/legacy_actions_test.ts";
 import "../runtime/replicate/member_test.ts";
 import "../runtime/replicate/one_cluster_test.ts";
 import "../runtime/replicate/other_port_test.ts";
