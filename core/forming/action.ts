@@ -69,6 +69,8 @@ export interface MoveAside {
 type NodeAction =
   /** Reports `Listened` after `ms`. */
   | { readonly type: "Listen"; readonly ms: number }
+  /** Stores the data directories of the founders that have been admitted. */
+  | { readonly type: "RememberFounders" }
   /** A node does not campaign before this action. */
   | { readonly type: "AllowCampaign" }
   /** Reports `Surveyed`. */

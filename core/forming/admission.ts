@@ -48,7 +48,8 @@ export function rolledBack(node: NodeId): Refusal {
   return { code: "RolledBack", node };
 }
 
-export function admit(local: LocalView, peer: Handshake): Admission {
+/** A node that `isFounding` remembers no empty peer. See `founders.ts`. */
+export function admit(local: LocalView, peer: Handshake, isFounding = false): Admission {
   const { metadata } = local;
   const { id, incarnation, profile, session = "", starts, version } = peer;
   const refusal = pipe(
@@ -56,7 +57,7 @@ export function admit(local: LocalView, peer: Handshake): Admission {
     O.alt(() => checkHistory(local, peer)),
     O.alt(() => checkVersions(local, peer)),
   );
-  if (O.isSome(refusal)) return { refusal, learned: {} };
+  if (O.isSome(refusal) || (isFounding && profile?.isEmpty)) return { refusal, learned: {} };
 
   const stored = metadata.peers.get(id);
   const recordedAt = profile?.isRecorded ? profile.applied : 0;

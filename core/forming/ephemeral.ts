@@ -7,7 +7,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
-import type { Address } from "./addresses.ts";
+import type { Address, Founders } from "./addresses.ts";
+import { awaitedFounders } from "./founders.ts";
 import { joinRequest } from "./founding.ts";
 import { addressesToAsk, awaitsTransfer, confirmRemoval, isLastVoter, RECENT_MS, tickLeaving } from "./leaving.ts";
 import type { MemberView, View } from "./observation.ts";
@@ -21,6 +22,7 @@ import { newestExpect, whyUnpromoted } from "./wanted_voters.ts";
 /** What a running node waits for while it is not an ordinary member. */
 export type MemberWait =
   | { readonly type: "EarlierMembers" | "Successor" | "Removal" | "Readmission" | "Leader" | "Promotion" | "Age" }
+  | { readonly type: "Founders"; readonly founders: Founders }
   | { readonly type: "DoubtfulVoters"; readonly ids: readonly NodeId[]; readonly needsOperator: boolean };
 
 export function tickEphemeral(state: Running, view: View, elapsedMs: number): FormingStep {
@@ -162,6 +164,10 @@ export function waitOf(state: Running, view: View): Option<MemberWait> {
       return O.none;
     case "Listening":
       return O.some({ type: "EarlierMembers" });
+    case "Founding": {
+      const awaited = awaitedFounders(view);
+      return O.some({ type: "Founders", founders: new Map([...view.founders].filter(([id]) => awaited.includes(id))) });
+    }
     case "Leaving":
       return O.some({ type: isSoleVoter(view) ? "Successor" : "Removal" });
     case "Rejoining":

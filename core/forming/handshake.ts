@@ -40,6 +40,8 @@ export interface Profile {
   readonly term?: number;
   /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
   readonly cluster?: string;
+  /** Set in an empty founder that waits for an absent one. */
+  readonly missesFounders?: boolean;
   /** The `expect` of an ephemeral member. Other nodes do not send it. */
   readonly ephemeralExpect?: number;
   /** Only ephemeral members send it, from cluster version 8. */

@@ -42,8 +42,8 @@ export interface Opened {
   /** Whether the directory has no place yet. */
   readonly isNew: boolean;
   readonly isEmpty: boolean;
-  /** How many members this node has met, including itself. */
-  readonly knownCount: number;
+  /** The peers whose data directories the node has stored. */
+  readonly known: readonly NodeId[];
 }
 
 /** The transport is open without an id. */
@@ -164,6 +164,8 @@ export interface MemberView {
   readonly silentMs: number;
   /** Whether this node leads, and the member is a learner that awaits its promotion and has caught up. */
   readonly isPromotable: boolean;
+  /** Whether the member has last reported that it waits for an absent founder. */
+  readonly missesFounders: boolean;
   /** The member's latest declaration. None for the node itself. */
   readonly presence: Option<Presence>;
   /** The member's `expect` if the log records it as ephemeral, and otherwise 0. */

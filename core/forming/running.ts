@@ -6,14 +6,15 @@ import type { Action, FormingStep } from "./action.ts";
 import { type Address, isPartOf, isSame } from "./addresses.ts";
 import { changeVoters, declared, tickEphemeral, withRosters } from "./ephemeral.ts";
 import { outrankCluster, requiredTerm, requireTerm } from "./fences.ts";
+import { tickFounding } from "./founders.ts";
 import { hasFound, requestedJoin, verifiedJoin } from "./joins.ts";
 import { beginLeaving, heardRequest } from "./leaving.ts";
 import type { NodeEvent, View } from "./observation.ts";
 import { type Answered, answered, isListedCluster, type ProbeAnswer, type ProbeRequest, type Visit } from "./probe.ts";
 import type { WhyStopped } from "./reasons.ts";
 import { metNode, metStranger, PROBED_MS, standingOf, tickRivals } from "./rivals.ts";
-import { firstStage, mayStartOver } from "./start.ts";
-import { idle, isSoleFounder, type Running } from "./state.ts";
+import { mayStartOver } from "./start.ts";
+import { firstStage, idle, isSoleFounder, type Running } from "./state.ts";
 import { membersAt, surveyed, tickSurvey, watchesList } from "./survey.ts";
 import { versionGap } from "./versions.ts";
 import { idOf, inOrder, isSoleVoter, isUsed, leads, memberOf, ownAddress, sharedName, withFollowUp } from "./view.ts";
@@ -23,6 +24,7 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
     case "Tick":
       return inOrder(state, [
         (state) => stopIfWrong(state, view, view.sawCluster),
+        (state) => tickFounding(state, view),
         (state) => [tickRivals(state, event.elapsedMs), []],
         (state) => tickEphemeral(state, view, event.elapsedMs),
         (state) => tickSurvey(state, view, event.elapsedMs),

@@ -5,8 +5,18 @@ import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, MoveAside } from "./action.ts";
 import { type Address, type Founders, hasGrown, isSame } from "./addresses.ts";
+import { mustMeetFounders } from "./founders.ts";
 import type { Misplaced, Opened, Started } from "./observation.ts";
-import { type Config, type GaveWay, idle, isSoleFounder, type Place, type Running, type Stage } from "./state.ts";
+import {
+  type Config,
+  firstStage,
+  type GaveWay,
+  idle,
+  isSoleFounder,
+  type Place,
+  type Running,
+  type Stage,
+} from "./state.ts";
 
 /**
  * How long the only initial member listens before it founds a cluster. If it has lost its data, it looks like a new node,
@@ -100,11 +110,11 @@ function insteadOfRunning(config: Config, { isEmpty, isNew, place, stored }: Ope
 }
 
 function run(config: Config, found: Opened): FormingStep {
-  const ms = listeningMs(config, found);
+  const [stage, actions] = beginning(config, found);
   const state: Running = {
     phase: "Running",
     config,
-    stage: ms > 0 ? { type: "Listening" } : firstStage(config),
+    stage,
     isComplete: false,
     sinceSurveyMs: Infinity,
     wasProbed: false,
@@ -120,13 +130,13 @@ function run(config: Config, found: Opened): FormingStep {
     silences: new Map(),
     leavers: new Map(),
   };
-  const begin: Action = ms > 0 ? { type: "Listen", ms } : { type: "AllowCampaign" };
-  return [state, mayHaveRival(config, found) ? [{ type: "RaiseTerm" }, begin] : [begin]];
+  return [state, actions];
 }
 
-/** The stage of a node that may campaign. */
-export function firstStage({ isEphemeral }: Config): Stage {
-  return isEphemeral ? { type: "Settling", voterMs: 0 } : { type: "Member" };
+function beginning(config: Config, found: Opened): readonly [Stage, readonly Action[]] {
+  if (mustMeetFounders(found)) return [{ type: "Founding" }, []];
+  const ms = listeningMs(config, found);
+  return ms > 0 ? [{ type: "Listening" }, [{ type: "Listen", ms }]] : [firstStage(config), [{ type: "AllowCampaign" }]];
 }
 
 function listeningMs({ acceptsJoins, electionMs, mayWait }: Config, { isEmpty, place }: Opened): number {
@@ -135,13 +145,4 @@ function listeningMs({ acceptsJoins, electionMs, mayWait }: Config, { isEmpty, p
   if (mayWait) return LISTEN_MS;
   // A test with its own clock advances it only as far as a first start has always needed.
   return acceptsJoins ? 0 : Math.min(LISTEN_MS, electionMs);
-}
-
-/**
- * Whether the appended processes that this member has never met are a majority of the list. They may have founded a
- * cluster and run a job, whose fence counts from a later date than this cluster's.
- */
-function mayHaveRival({ claim, isProgram }: Config, { isEmpty, knownCount, place }: Opened): boolean {
-  if (!isProgram || isEmpty || O.isNone(claim) || !hasGrown(place.founders, claim.value.founders)) return false;
-  return 2 * knownCount < claim.value.founders.size;
 }

@@ -154,6 +154,8 @@ export interface Running {
 export type Stage =
   /** A sole founder waits for members of an earlier cluster to dial it. */
   | { readonly type: "Listening" }
+  /** One of several founders is empty, and waits for the others. */
+  | { readonly type: "Founding" }
   | Settling
   | { readonly type: "Member" }
   /** An ephemeral member was removed. It keeps its data, and asks to join again. */
@@ -194,6 +196,11 @@ export interface Rival {
 
 export function idle(config: Config): Idle {
   return { phase: "Idle", config };
+}
+
+/** The stage of a node that may campaign. */
+export function firstStage({ isEphemeral }: Config): Stage {
+  return isEphemeral ? { type: "Settling", voterMs: 0 } : { type: "Member" };
 }
 
 export function isSoleFounder({ founders, id }: Place): boolean {

@@ -1,10 +1,10 @@
 // Forming: whether a process founds a cluster, joins one, gives way to one, leaves it or stops. Read this file first.
 //
 // ```text
-//        ┌─▶ Asking ─▶ Searching ─┐             ┌─▶ Listening ─▶ Settling ─▶ Member ─▶ Leaving
-// Idle ──┴────────────────────────┴─▶ Idle ─────┘                              └─▶ Rejoining
-//  ▲  Started                 StartNode  │  Opened                                 │
-//  └──────────── StartOver ──────────────┴─────────────────── Stop ────────────────┘
+//        ┌─▶ Asking ─▶ Searching ─┐             ┌─▶ Listening ─┬─▶ Settling ─▶ Member ─▶ Leaving
+// Idle ──┴────────────────────────┴─▶ Idle ─────┴─▶ Founding ──┘                 └─▶ Rejoining
+//  ▲  Started                 StartNode  │  Opened                                   │
+//  └──────────── StartOver ──────────────┴─────────────────── Stop ──────────────────┘
 // ```
 //
 // A process skips the steps that do not apply to it. Every entry point uses this function, with its own `Config`.

@@ -238,9 +238,8 @@ function startOn<Command, Reply, Query, Answer>(
     TE.map((identity) => ({ identity })),
     TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings))),
     TE.bindW(
-      "opened",
-      ({ identity }) =>
-        TE.fromEither(E.tryCatch(() => reportOpened(config, storage, identity, settings.clock), asStartFailure)),
+      "forming",
+      ({ identity }) => TE.fromEither(E.tryCatch(() => reportOpened(config, storage, identity), asStartFailure)),
     ),
     TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
     TE.bindW("applied", ({ identity }) => {
@@ -251,7 +250,8 @@ function startOn<Command, Reply, Query, Answer>(
         TE.mapLeft((message) => new StartFailure({ type: "StateMachine", message })),
       );
     }),
-    TE.bindW("begun", ({ applied, metadata, opened: { found } }) => {
+    TE.bindW("begun", ({ applied, metadata }) => {
+      const { found } = storage;
       // These are one step, because each step lets a node on a simulated clock start a turn later.
       const { clock, id } = settings;
       const isAlone = isTakeover && isSoleMember(id, system.configuration, { found, metadata });
@@ -263,12 +263,12 @@ function startOn<Command, Reply, Query, Answer>(
         E.bindW("reducer", ({ found }) => startReducer(found, { id, options }, { applied, system })),
       ));
     }),
-    TE.flatMap(({ applied, begun: { metadata, reducer: [node, outbox] }, identity, opened }) => {
+    TE.flatMap(({ applied, begun: { metadata, reducer: [node, outbox] }, identity, forming }) => {
       // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
       const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
       const start = { metadata: withRecord(metadata, system.cluster, applied), last };
       settings.recorder?.begin(node, outbox);
-      return run({ settings, identity, storage, system, applied, start, node, commands, forming: opened.step }, outbox);
+      return run({ settings, identity, storage, system, applied, start, node, commands, forming }, outbox);
     }),
   );
 }

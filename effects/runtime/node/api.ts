@@ -71,7 +71,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   /** For the entry points that close or restart their node. It is not part of `RaftNode`. */
-  get forming(): Pick<NodeForming, "delayMs" | "outage" | "restarts" | "view" | "whyLeaderless"> {
+  get forming(): Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless"> {
     return this.#node.forming;
   }
 

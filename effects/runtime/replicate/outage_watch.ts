@@ -25,8 +25,6 @@ export class OutageWatch {
   /** How long a process must be without a leader before it reports an outage. */
   readonly #limitMs: number;
   readonly #isEphemeral: boolean;
-  /** Without one, every founder has answered before the cluster was created. */
-  readonly #hasOwnId: boolean;
   /** Whether the options are those of a single process, whatever members its data has. */
   readonly #isListedAlone: boolean;
 
@@ -37,9 +35,9 @@ export class OutageWatch {
     this.#logger = logger;
     this.#limitMs = waitsOf(electionMs).outageMs;
     this.#isEphemeral = "ephemeralMember" in options && options.ephemeralMember === true;
-    this.#hasOwnId = "id" in options && options.id !== undefined;
+    const hasOwnId = "id" in options && options.id !== undefined;
     const listed = [...membersById(options.cluster).values()];
-    this.#isListedAlone = listed.length === 1 && ((this.#hasOwnId && !options.join) || listed[0] === options.address);
+    this.#isListedAlone = listed.length === 1 && ((hasOwnId && !options.join) || listed[0] === options.address);
   }
 
   /** Watches until `stopping` aborts, or until it finds that the cluster has excluded this process. */
@@ -49,8 +47,7 @@ export class OutageWatch {
     let leaderlessMs = 0;
     let reportedRemedy: string | null = null;
     let changedMs = 0;
-    const { configuration, id, last } = this.#node.status();
-    let founderCheckMs = last === 0 && configuration.voters.includes(id) && this.#hasOwnId ? limitMs : Infinity;
+    const { id } = this.#node.status();
     for (;;) {
       await wait(CHECK_INTERVAL_MS, this.#clock, stopping);
       if (stopping.aborted) return;
@@ -58,9 +55,6 @@ export class OutageWatch {
       if (leaderlessMs === 0 && reportedRemedy !== null) {
         this.#logger.log("info", "The cluster has a leader again.", { id });
         reportedRemedy = null;
-      }
-      if (leaderlessMs === 0 && (founderCheckMs -= CHECK_INTERVAL_MS) <= 0) {
-        founderCheckMs = this.#reportAbsentFounders(this.#node.status()) ? Infinity : limitMs;
       }
       if (leaderlessMs < limitMs) continue;
       const refusals = this.#refusals();
@@ -73,6 +67,7 @@ export class OutageWatch {
       if (exclusion !== undefined) {
         return onExcluded(`${EXCLUSIONS[exclusion]} ${exclusion === "Outdated" ? own?.message : REJOIN_REMEDY}`);
       }
+      if (this.#node.forming.isFounding && refusals.length === 0) continue; // the node reports for whom it waits
       const { cause, remedy } = OWN_OUTAGES[this.#node.forming.whyLeaderless] ??
         explainOutage(this.#node.status(), refusals, {
           isEphemeral: this.#isEphemeral,
@@ -86,22 +81,6 @@ export class OutageWatch {
     }
   }
 
-  /**
-   * A majority cannot know whether an absent initial member holds the data of an earlier cluster. Returns false if the
-   * check must be repeated.
-   */
-  #reportAbsentFounders({ id, members }: Status): boolean {
-    const absent = members.filter(({ part, version }) => part === "voter" && version === undefined).map(({ id }) => id);
-    if (absent.length === 0) return true;
-    const fields = { id, absent: absent.join(","), remedy: ABSENT_FOUNDER_REMEDY };
-    // A list grows at its end, so its first process would know of an earlier cluster. The others are usually just late,
-    // and an unchanged cluster can still give way to them.
-    const hasFirst = !absent.includes(Math.min(...members.map(({ id }) => id)));
-    if (hasFirst && this.#node.forming.view.content === "Unchanged") return false;
-    this.#logger.log("error", "A new cluster was created without some of the listed processes.", fields);
-    return true;
-  }
-
   /** Why handshakes with the members currently fail. */
   #refusals(): readonly string[] {
     return this.#node.journal.observations().flatMap((seen) =>
@@ -109,9 +88,6 @@ export class OutageWatch {
     );
   }
 }
-
-const ABSENT_FOUNDER_REMEDY = "Start them before your program writes. If they have data from before `cluster` was " +
-  "edited, this process then joins them. After a write, both clusters keep running.";
 
 const ALONE_REMEDY =
   "A shorter `cluster` removes no member. To run alone in development, use another data directory. " +

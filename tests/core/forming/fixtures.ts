@@ -41,7 +41,7 @@ export function opened(more: Partial<Opened> = {}): Opened {
     stored: {},
     isNew: false,
     isEmpty: false,
-    knownCount: 3,
+    known: [2, 3],
     ...more,
   };
 }
@@ -70,7 +70,7 @@ export const DOWN: Partial<MemberView> = { isConnected: false, silentMs: Infinit
 
 /** One member for each argument, with ids from 1. */
 export function members(...variations: Partial<MemberView>[]): Pick<View, "members"> {
-  const healthy = { isVoter: true, isConnected: true, silentMs: 0, isPromotable: false };
+  const healthy = { isVoter: true, isConnected: true, silentMs: 0, isPromotable: false, missesFounders: false };
   return {
     members: variations.map((more, i) => ({
       id: i + 1,

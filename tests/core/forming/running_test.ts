@@ -553,3 +553,16 @@ table("copies of a directory", [
   ["a copy without a leader is watched", meetsCopy({ leader: null }), "", "followUps"],
   ["a node stops before it leads, if it can", meetsCopy({}, { leader: O.none }), "Stop -> Idle"],
 ]);
+
+const FOUNDING: Setup = { stage: { type: "Founding" } };
+const UNFOUNDED = { isEmpty: true, hadTerms: false, leader: O.none };
+const ONE_ABSENT = { ...UNFOUNDED, ...members({}, {}, { isConnected: false }) };
+const FOUNDS = "RememberFounders AllowCampaign -> Member";
+
+table("founding", [
+  ["all founders have met", inNode(tick(0), UNFOUNDED, FOUNDING), FOUNDS],
+  ["one is absent", inNode(tick(0), ONE_ABSENT, FOUNDING), ""],
+  ["one misses another", inNode(tick(0), { ...UNFOUNDED, ...members({}, { missesFounders: true }, {}) }, FOUNDING), ""],
+  ["another founder has campaigned", inNode(tick(0), { ...ONE_ABSENT, hadTerms: true }, FOUNDING), FOUNDS],
+  ["another founder has the data", inNode(tick(0), { ...ONE_ABSENT, sawCluster: true }, FOUNDING), FOUNDS],
+]);

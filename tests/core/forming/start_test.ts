@@ -60,14 +60,18 @@ const gaveWay = (more: Partial<GaveWay> = {}) =>
   opened({ stored: { contacts: [B], gaveWay: { clusterId: "x", message: "why", ...more } } });
 const SOLE = { place: placeOf(1, A), isEmpty: true };
 const MET = { stored: { sawCluster: true, contacts: [B] } };
-const ALONE = { place: placeOf(1, A), knownCount: 1 };
+const ALONE = { place: placeOf(1, A), known: [] };
 const RUNS = "AllowCampaign -> Member";
 
 table("the open storage", [
   ["a member runs", at({}, opened()), RUNS],
   ["an ephemeral one settles first", at({ isEphemeral: true }, opened()), "AllowCampaign -> Settling"],
-  ["one of three founders does not listen", at({}, opened({ isEmpty: true, isNew: true })), RUNS],
-  ["nor does a node that joins a sole founder", at({}, opened({ ...SOLE, ...MET, place: placeOf(2, A) })), RUNS],
+  ["an empty founder waits for the others", at({}, opened({ isEmpty: true, isNew: true, known: [] })), "-> Founding"],
+  ["also if it knows only some", at({}, opened({ isEmpty: true, known: [2, 4] })), "-> Founding"],
+  ["not if it has met them all", at({}, opened({ isEmpty: true })), RUNS],
+  ["nor with a log, as after a restore", at({}, opened({ known: [] })), RUNS],
+  ["nor if it is no founder", at({}, opened({ isEmpty: true, known: [], place: placeOf(4, A, B, C) })), RUNS],
+  ["a node that joins a sole founder does not listen", at({}, opened({ ...SOLE, ...MET, place: placeOf(2, A) })), RUNS],
   ["a sole founder listens", at({ electionMs: 50 }, opened(SOLE)), "Listen -> Listening", "ms: 300"],
   ["not on port 0", at({}, opened({ ...SOLE, place: placeOf(1, "127.0.0.1:0") })), RUNS],
   ["not with a log", at({}, opened({ ...ALONE, ...MET })), RUNS],
@@ -99,12 +103,6 @@ table("the open storage", [
     "StartOver",
     "incarnation: next",
   ],
-  ["an unmet majority may have issued fences", at(THREE, opened(ALONE)), `RaiseTerm ${RUNS}`],
-  ["an unmet half has not", at({ claim: O.some(placeOf(1, A, B)) }, opened(ALONE)), RUNS],
-  ["nor has an unmet minority", at(THREE, opened({ ...ALONE, knownCount: 2 })), RUNS],
-  ["serve has no fence", at(SERVE, opened(ALONE)), RUNS],
-  ["a list that has not grown has no rival", at(THREE, opened({ knownCount: 1 })), RUNS],
-  ["an empty node raises nothing", at(THREE, opened({ ...ALONE, place: placeOf(2, A), isEmpty: true })), RUNS],
 ]);
 
 Deno.test("forming: addresses", () => {

@@ -80,6 +80,11 @@ export class Cluster {
     return counter;
   }
 
+  /** Waits until the founders have met, after which a majority of them suffices. */
+  async met(): Promise<void> {
+    await this.clock.runUntil(() => [...this.nodes.values()].every((node) => !node.status().forming), 5_000);
+  }
+
   /** Waits for a leader that a majority of the nodes in `among` follow. */
   async leader(among: Iterable<number> = this.nodes.keys()): Promise<CounterNode> {
     const ids = [...among];

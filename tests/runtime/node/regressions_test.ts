@@ -358,6 +358,7 @@ landingTest(
 Deno.test("a node remembers the incarnation of a member that it learned from a snapshot", () =>
   withCluster(3, { compaction: { entries: 8, keep: 1 } }, async (cluster) => {
     await cluster.start(4, { join: true, compaction: { entries: 8, keep: 1 } });
+    await cluster.met();
     cluster.isolate(3);
     cluster.network.heal(4, 3);
     cluster.network.heal(3, 4);

@@ -2,7 +2,10 @@
 import { assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
 import * as raft from "../../../mod.ts";
 import { PROGRAM_COMMANDS } from "../../../effects/runtime/replicate/own_commands.ts";
+import { loadRelease } from "../../compat/features/release.ts";
 import { addressOf, IDS, range, right, World } from "../../compat/manual/ec0f4964/world.ts";
+import { RELEASES } from "../../compat/releases.ts";
+import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
@@ -13,6 +16,7 @@ type Store = raft.ReplicatedStore<number, number>;
 class Processes extends World {
   readonly fences: number[] = [];
   readonly running = new Set<number>();
+  #release: Pick<typeof raft, "replicate" | "runOnLeader"> = raft;
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
@@ -23,11 +27,11 @@ class Processes extends World {
   }
 
   job(n: number, size = 3, more: object = {}): Promise<raft.ClusterMember> {
-    return raft.runOnLeader(this.options(n, size, more), this.#work(n));
+    return this.#release.runOnLeader(this.options(n, size, more), this.#work(n));
   }
 
   store(n: number, size = 3, more: object = {}): Promise<Store> {
-    return raft.replicate(this.options(n, size, more), add, 0, this.#work(n));
+    return this.#release.replicate(this.options(n, size, more), add, 0, this.#work(n));
   }
 
   /** Runs process 1 alone, with the state 7, and stops it. */
@@ -38,6 +42,19 @@ class Processes extends World {
     const { clusterId } = first.node.status();
     await this.wait(first.close());
     return clusterId;
+  }
+
+  /** Lets processes 2 and 3 found a cluster of three without process 1, as 0.15.0 did, and stops them. */
+  async foundPrematurely(
+    start: (n: number) => Promise<raft.ClusterMember>,
+  ): Promise<void> {
+    const { clusterVersion, commit } = RELEASES["0.15.0"];
+    this.#release = (await loadRelease(commit, clusterVersion, tempDirectory())).raft;
+    const members = await this.all([2, 3].map(start));
+    this.#release = raft;
+    await this.until(() => this.running.has(2) || this.running.has(3));
+    await this.clock.advance(500);
+    await this.all(members.map((member) => member.close()));
   }
 
   #work(n: number): raft.LeaderJob {
@@ -62,6 +79,7 @@ async function grow(kind: "job" | "store", hasIds: boolean, order: readonly numb
   await w.clock.runUntil(() => members.every(isVoter), 20_000);
   await w.clock.advance(3_000);
   assertEquals([members.map(isVoter), w.running.size], [[true, true, true], 1], what);
+  assertEquals(w.errors(), [], what);
   assertEquals(w.fences, w.fences.toSorted((a, b) => a - b), what);
   if (kind === "store") assertEquals(await w.all(members.map((store) => (store as Store).read())), [7, 7, 7], what);
 }
@@ -96,9 +114,10 @@ Deno.test("requests and subscriptions continue in the original cluster, and the 
   await w.wait(store.stopped);
 });
 
-Deno.test("the fence rises when a premature cluster joins an original that was unreachable", async () => {
+landingTest("the fence rises when a stored premature cluster joins an original that was unreachable", async () => {
   await using w = new Processes();
   await w.original("job");
+  await w.foundPrematurely((n) => w.job(n));
   await w.own(w.job(1));
   await w.clock.advance(3_000);
   // Probes have no node id, so only an unreachable address keeps them out.
@@ -127,6 +146,7 @@ landingTest(
     for (const by of [0, 1]) {
       await using w = new Processes();
       await w.original("store");
+      await w.foundPrematurely((n) => w.store(n));
       const [second] = [await w.own(w.store(2)), await w.own(w.store(3))];
       assertEquals([await w.wait(second.read()), await w.wait(second.dispatch(by))], [0, by]);
       await w.own(w.store(1));
@@ -136,9 +156,10 @@ landingTest(
   },
 );
 
-Deno.test("a compacted log counts as a change", async () => {
+landingTest("a compacted log counts as a change", async () => {
   await using w = new Processes();
   await w.original("job");
+  await w.foundPrematurely((n) => w.job(n));
   const added = [
     await w.own(w.job(2, 3, { compaction: { keep: 0 } })),
     await w.own(w.job(3, 3, { compaction: { keep: 0 } })),
@@ -158,6 +179,7 @@ landingTest("a premature store gives way to a survivor, and says why it cannot j
   await w.all(old.map((store) => store.dispatch(100)));
   await w.all(old.map((store) => store.close()));
   for (const n of [2, 3]) w.disks.delete(n);
+  await w.foundPrematurely((n) => w.store(n));
   const [second] = [await w.own(w.store(2)), await w.own(w.store(3))];
   assertEquals(await w.wait(second.read()), 0);
   await w.own(w.store(1));
@@ -171,7 +193,7 @@ Deno.test("close ends the wait for the original cluster", async () => {
   await w.original("store");
   const second = await w.own(w.store(2));
   await w.own(w.store(1, 3, { acceptJoins: false }));
-  await w.until(() => w.errors(2).some((text) => text.includes("has left a premature cluster")));
+  await w.until(() => w.logs.some(({ text }) => text.includes("joins it instead of founding one")));
   const read = assertRejects(() => second.read(), raft.StoreError);
   await w.takes(0, 1_000, () => second.close());
   await w.all<unknown>([second.stopped, read]);

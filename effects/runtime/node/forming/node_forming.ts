@@ -6,6 +6,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Action, Exclusion, FormingStep } from "../../../../core/forming/action.ts";
 import { ownExpect, waitOf } from "../../../../core/forming/ephemeral.ts";
+import { missesFounders } from "../../../../core/forming/founders.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { ownPresence } from "../../../../core/forming/presence.ts";
@@ -48,6 +49,9 @@ const LEADER_REPORT_MS = 7_000;
 /** A wait that lasts this long is logged as an error, which the default logger shows. */
 export const LONG_WAIT_MS = 30_000;
 
+/** The founders of a healthy cluster meet sooner than this. */
+const FOUNDING_WAIT_MS = 5_000;
+
 type RemovalCause = "Replaced" | "Silent" | "Leaving";
 
 const REMOVALS: Readonly<Record<RemovalCause, readonly [LogLevel, string]>> = {
@@ -83,7 +87,7 @@ export class NodeForming implements HandshakeObserver {
   #requestedAt = -Infinity;
   #listensUntil = 0;
   #earlyTicks = 0;
-  #wait = { waitsFor: "", loggedAt: 0 };
+  #wait = { waitsFor: "", dueAt: 0 };
   /** The actions in flight. Forming repeats an action until it has had its effect, so repeats are dropped meanwhile. */
   readonly #inFlight = new Set<string>();
   #allowClose: () => void = () => {};
@@ -109,6 +113,11 @@ export class NodeForming implements HandshakeObserver {
     return this.#running?.config.isEphemeral ? ownExpect(this.#running, this.view) : 0;
   }
 
+  /** Whether this node waits for the other founders. */
+  get isFounding(): boolean {
+    return this.#running?.stage.type === "Founding";
+  }
+
   /** Whether another member has asked to be removed. */
   isLeaving(id: NodeId): boolean {
     return this.#running?.leavers.has(id) === true || this.#parts.cluster.presenceOf(id)?.isLeaving === true;
@@ -121,12 +130,13 @@ export class NodeForming implements HandshakeObserver {
       members.some(({ id, isConnected }) => !isConnected || this.isLeaving(id));
   }
 
-  declarationTo(id: NodeId): Pick<Profile, "presence" | "roster"> {
+  declarationTo(id: NodeId): Pick<Profile, "missesFounders" | "presence" | "roster"> {
     const { roster } = this.view;
     const hasLeft = this.#parts.cluster.presenceOf(id)?.isLeaving && !roster.members.includes(id);
     return {
       ...this.#running?.config.isEphemeral && { presence: ownPresence(this.#running, this.view) },
       ...hasLeft && { roster },
+      ...this.#running && missesFounders(this.#running, this.view.refreshed()) && { missesFounders: true },
     };
   }
 
@@ -151,7 +161,7 @@ export class NodeForming implements HandshakeObserver {
   /** For how much longer listening may keep this founder from leading. That time does not count against a request. */
   get delayMs(): number {
     const { clock, connections, settings } = this.#parts;
-    if (connections.mayCampaign) return 0;
+    if (this.#running?.stage.type !== "Listening") return 0;
     const remainingMs = Math.max(1, Math.ceil(this.#listensUntil - clock.now()));
     return connections.areWatched || settings.electionMs < LISTEN_MS ? remainingMs : 0;
   }
@@ -159,6 +169,7 @@ export class NodeForming implements HandshakeObserver {
   /** Call once the transport is open. */
   begin(): void {
     for (const action of this.#firstActions) this.#run(action);
+    this.peerChanged();
   }
 
   /** Whether the reducer may see another tick. Until it may campaign, its election timer stops just short of expiring. */
@@ -176,6 +187,15 @@ export class NodeForming implements HandshakeObserver {
     if (state.phase === "Running") this.#running = state;
     for (const action of actions) this.#run(action);
     return actions;
+  }
+
+  /** Lets a founder proceed without waiting for the next tick. The transport completes a handshake first. */
+  peerChanged(): void {
+    if (!this.isFounding) return;
+    this.#parts.clock.soon(() => {
+      this.observe({ type: "Tick", elapsedMs: 0 });
+      if (!this.#parts.signal.aborted) this.#parts.cluster.sendProfiles();
+    });
   }
 
   /** Call on every tick, with the time that excludes pauses. A node `isActive` about once a second, or more often. */
@@ -223,8 +243,8 @@ export class NodeForming implements HandshakeObserver {
   #logWait(now: number): void {
     const { state = "", waitsFor = "" } = this.status ?? {};
     const isNew = waitsFor !== this.#wait.waitsFor;
-    if (!isNew && now - this.#wait.loggedAt < LONG_WAIT_MS) return;
-    this.#wait = { waitsFor, loggedAt: now };
+    if (!isNew && now < this.#wait.dueAt) return;
+    this.#wait = { waitsFor, dueAt: now + (isNew && this.isFounding ? FOUNDING_WAIT_MS : LONG_WAIT_MS) };
     if (waitsFor !== "") {
       this.#parts.logger.log(isNew ? "info" : "error", `This process waits for ${waitsFor}.`, { state });
     }
@@ -246,6 +266,8 @@ export class NodeForming implements HandshakeObserver {
       case "Listen":
         this.#listensUntil = clock.now() + action.ms;
         return signal.addEventListener("abort", clock.after(action.ms, () => this.observe({ type: "Listened" })));
+      case "RememberFounders":
+        return cluster.rememberFounders();
       case "AllowCampaign":
         connections.mayCampaign = true;
         return engine.wake();

@@ -199,6 +199,7 @@ export class NodeView implements View {
         isConnected: isSelf || links?.get(id)?.connected === true,
         silentMs: isSelf ? 0 : now - cluster.heardAt(id),
         isPromotable: membership.isPromotable(id),
+        missesFounders: cluster.missesFounders(id),
         presence: O.fromNullable(cluster.presenceOf(id)),
         ephemeralExpect: system.cluster.ephemeral?.get(id) ?? 0,
       };

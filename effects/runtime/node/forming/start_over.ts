@@ -49,14 +49,13 @@ export function reportMisplaced(config: Config, tried: Place, { identity }: Foun
   return action.type === "StartOver" ? new StartOver(action.move) : new StartFailure({ type: "Identity", message });
 }
 
-/** Reports the open storage. Returns what it now holds, and the step with which the node begins, or throws. */
+/** Reports the open storage. Returns the step with which the node begins, or throws. */
 export function reportOpened(
   config: Config,
   storage: OpenStorage,
   { id, members: founders }: Identity,
-  clock: Clock,
-): { readonly found: Found; readonly step: FormingStep } {
-  let { found } = storage;
+): FormingStep {
+  const { found } = storage;
   const metadata = loadMetadata(found);
   const step = stepForming(idle(config), {
     type: "Opened",
@@ -64,14 +63,13 @@ export function reportOpened(
     stored: { sawCluster: metadata.sawCluster, contacts: metadata.contacts, gaveWay: gaveWayIn(metadata) },
     isNew: O.isNone(found.identity),
     isEmpty: found.log.last.index === 0 && !found.lost?.index,
-    knownCount: new Set([id, ...metadata.peers.keys()]).size,
+    known: [...metadata.peers.keys()],
   });
   for (const action of step[1]) {
     if (action.type === "StartOver") throw new StartOver(action.move);
     if (action.type === "Fail") throw startFailure(action.reason);
-    if (action.type === "RaiseTerm") found = raiseTerm(storage, clock);
   }
-  return { found, step };
+  return step;
 }
 
 /** Raises the stored term to the date, and returns what a start would now find. It is durable after the next sync. */
@@ -96,6 +94,8 @@ const MOVE_MESSAGES: Readonly<Record<MoveAside["cause"], string>> = {
   Removed: "This process had left its cluster or was removed, and joins it under a new id.",
 };
 
+const JOINS_INSTEAD = "This process has found an existing cluster, and joins it instead of founding one.";
+
 const DISCARDED = "The requests that the premature cluster acknowledged changed nothing there, and are discarded. " +
   "Repeat any that would change the original state, such as a deletion.";
 
@@ -108,8 +108,12 @@ export async function moveAside(
   if (!isResettable(storage)) throw new StartOver(O.some(move));
   const { acknowledged, cause, raisesTerm, stored } = move;
   const suffix = suffixOf(move, clock);
-  const message = `${MOVE_MESSAGES[cause]} ${acknowledged > 0 ? DISCARDED : "No action is needed."}`;
+  // Added processes that started first have only waited for each other, which is part of a healthy deploy.
+  const hadNoCluster = cause === "Premature" && !raisesTerm;
+  const message = `${hadNoCluster ? JOINS_INSTEAD : MOVE_MESSAGES[cause]} ${
+    acknowledged > 0 ? DISCARDED : "No action is needed."
+  }`;
   const fields = { formerData: `*${suffix}`, ...acknowledged > 0 && { acknowledged } };
-  logger.log(cause === "Removed" ? "info" : "error", message, fields);
+  logger.log(cause === "Removed" || hadNoCluster ? "info" : "error", message, fields);
   await storage[SET_ASIDE]({ suffix, peers: peerTableWith(stored), term: raisesTerm ? dateOf(clock) : 0 });
 }

@@ -42,9 +42,13 @@ interface ClusterGuardParts extends LocalStateParts {
 export interface HandshakeObserver {
   /** The `expect` that this node declares if it is ephemeral, and otherwise 0. */
   readonly ephemeralExpect: number;
+  /** Whether this node waits for the other founders. */
+  readonly isFounding: boolean;
   /** What forming adds to the profile for a peer. */
-  declarationTo(id: NodeId): Pick<Profile, "presence" | "roster">;
+  declarationTo(id: NodeId): Pick<Profile, "missesFounders" | "presence" | "roster">;
   observe(event: NodeEvent): unknown;
+  /** Call when a peer has been admitted, or has sent a new profile. */
+  peerChanged(): void;
 }
 
 /** A peer that was admitted at its last handshake. */
@@ -116,6 +120,16 @@ export class ClusterGuard {
     return this.#contacts.get(id)?.peer.profile?.hasSamples === true;
   }
 
+  /** Whether a peer has last reported that it waits for an absent founder. */
+  missesFounders(id: NodeId): boolean {
+    return this.#contacts.get(id)?.peer.profile?.missesFounders === true;
+  }
+
+  /** Stores the directories of the peers that were admitted while this node was founding. */
+  rememberFounders(): void {
+    for (const contact of this.#contacts.values()) this.#review(contact);
+  }
+
   /** When the last message from a peer arrived, on the monotonic clock. */
   heardAt(id: NodeId): number {
     return this.#contacts.get(id)?.heardAt ?? -Infinity;
@@ -145,6 +159,7 @@ export class ClusterGuard {
   }
 
   #noteDeclaration({ id, profile }: Peer): void {
+    this.observer?.peerChanged();
     this.#parts.network.setLeaving(id, profile?.presence?.isLeaving === true);
     if (profile?.presence ?? profile?.roster) {
       this.observer?.observe({ type: "Declared", roster: O.fromNullable(profile.roster) });
@@ -311,7 +326,7 @@ export class ClusterGuard {
 
   #decide(peer: Peer): string | null {
     const { id, profile } = peer;
-    const admission = admit(this.local.view, peer);
+    const admission = admit(this.local.view, peer, this.observer?.isFounding);
     const [metadata, refusal] = [{ ...this.local.metadata, ...admission.learned }, O.toNullable(admission.refusal)];
     const isNew = metadata.peers.get(id)?.incarnation !== this.local.metadata.peers.get(id)?.incarnation;
     if (isNew) this.#unsynced.add(id);

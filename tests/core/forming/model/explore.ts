@@ -22,15 +22,28 @@ function form(shell: Shell, count: number): World {
   return shell.settle();
 }
 
-function setUp({ alone, configs, formed }: Scenario): { readonly world: World; readonly copy?: Disk } {
+function setUp(
+  { alone, configs, formed, hasPrematureCluster }: Scenario,
+): { readonly world: World; readonly copy?: Disk } {
   const processes = configs.map((_, i) => ({ disk: { incarnation: `${i}.0`, stored: {} } }));
   const size = alone ? 1 : formed || configs.length;
-  const empty: World = { processes, clusters: [], faults: { ...NO_FAULTS, size, isFirstStart: true } };
+  const empty: World = { processes, clusters: [], faults: { ...NO_FAULTS, size } };
   if (alone === undefined) return { world: form(new Shell(configs, empty), formed) };
   const first = new Shell(configs.with(0, alone), empty);
   const copy: Disk = { ...form(first, 1).processes[0].disk, copy: "unnoticed" };
   first.kill(0);
-  return { world: form(new Shell(configs, first.settle()), formed), copy };
+  const stopped = hasPrematureCluster ? foundPrematureCluster(configs, first.settle()) : first.settle();
+  return { world: form(new Shell(configs, stopped), formed), copy };
+}
+
+function foundPrematureCluster(configs: Scenario["configs"], world: World): World {
+  const shell = new Shell(configs, { ...world, foundsByMajority: true });
+  const added = [...configs.keys()].slice(1);
+  for (const i of added) shell.start(i);
+  for (const i of added) takeTurn(shell, i);
+  if (shell.settle().clusters.length !== 2) throw new Violation("recovery", "no premature cluster forms");
+  for (const i of added) shell.kill(i);
+  return { ...shell.settle(), foundsByMajority: undefined };
 }
 
 /** Numbers equal values alike. It remembers objects, most of which a move leaves as they are. */

@@ -4,7 +4,6 @@
 export const LIMITS = {
   lostMajority: "Half of the processes lost their data at once",
   blockedLeaver: "A process closed while it was cut off, or beside a faulty permanent member or a faulty half",
-  forgottenVote: "A process with an id lost its disk before all processes had run together",
   oldCopy: "An old copy of a sole voter serves until a peer reaches it",
 } as const;
 
@@ -14,8 +13,6 @@ export type Limit = keyof typeof LIMITS;
 export interface Faults {
   /** How many processes held the state before these faults, or were to found the cluster. */
   readonly size: number;
-  /** Whether there has been no such time yet. */
-  readonly isFirstStart?: true;
   /** How many directories were emptied, discarded or replaced by an old copy. */
   readonly lost: number;
   /** How many more went with the young processes of a bad release. */
@@ -47,8 +44,4 @@ export function mayLoseMajority(faults: Faults, expect: number): boolean {
 export function mayBlockLeaver(faults: Faults, hasFaultyPermanent: boolean): boolean {
   const faulty = faults.lost + faults.lostYoung + faults.interrupted;
   return faulty > 0 && 2 * faulty >= faults.size - faults.closed + (hasFaultyPermanent ? 0 : 1);
-}
-
-export function mayForgetVote({ isFirstStart, lost }: Faults, hasIds: boolean): boolean {
-  return hasIds && isFirstStart === true && lost > 0;
 }

@@ -1,18 +1,8 @@
 // What it means that a deployment has recovered, and the search for steps that go on forever without getting there.
-import { BeyondLimit, type Limit, mayForgetVote, mayLoseMajority } from "./limits.ts";
+import { BeyondLimit, type Limit, mayLoseMajority } from "./limits.ts";
 import { ALL_TAKE_A_TURN } from "./moves.ts";
 import { Shell } from "./shell.ts";
-import {
-  expectIn,
-  hasIds,
-  hasQuorum,
-  type Log,
-  type Process,
-  runs,
-  type Scenario,
-  stageOf,
-  type World,
-} from "./world.ts";
+import { expectIn, hasQuorum, type Log, type Process, runs, type Scenario, stageOf, type World } from "./world.ts";
 
 /** A limit excuses a state only if the faults are beyond it, and they have also really destroyed a majority. */
 export type Verdict = "Recovered" | "Pending" | Limit;
@@ -20,9 +10,8 @@ export type Verdict = "Recovered" | "Pending" | Limit;
 export function verdictOf(scenario: Scenario, world: World): Verdict {
   const { configs } = scenario;
   if (isRecovered(scenario, world)) return "Recovered";
-  const ifLost = (limit: Limit): Verdict => hasLostMajority(scenario, world) ? limit : "Pending";
-  if (mayLoseMajority(world.faults, expectIn(configs))) return ifLost("lostMajority");
-  return mayForgetVote(world.faults, hasIds(configs)) ? ifLost("forgottenVote") : "Pending";
+  const isLost = mayLoseMajority(world.faults, expectIn(configs)) && hasLostMajority(scenario, world);
+  return isLost ? "lostMajority" : "Pending";
 }
 
 /** Whether the faults have ended, and every process has joined or names a remedy. */
@@ -73,6 +62,10 @@ function hasLostMajority({ configs }: Scenario, world: World): boolean {
   }
   if (clusters.length > 0) return oldest === undefined || !canElect(oldest);
   // Founders have lost their places before the first election, and the others remember them.
+  const isGone = (incarnation: string): boolean => !processes.some(({ disk }) => disk.incarnation === incarnation);
+  if (processes.some(({ disk: { met } }) => 2 * [...met?.values() ?? []].filter(isGone).length >= processes.length)) {
+    return true;
+  }
   const waiting = processes.filter(({ disk }) => !disk.place && disk.stored.sawCluster).length;
   return 2 * waiting >= processes.length || (waiting > 0 && !processes.some(({ disk }) => disk.place));
 }

@@ -42,6 +42,11 @@ export const SCENARIOS: readonly Scenario[] = [
   scenario("first-start", { any: 2, prompt: 4 }, times(3, (i) => listing(i, 3)), { formed: 0 }),
   scenario("first-start-by-name", { any: 1, prompt: 4 }, times(3, (i) => named(i, false)), { formed: 0 }),
   scenario("growth", { any: 1, prompt: 4 }, times(3, (i) => withId(i, 3)), { ...ALONE, formed: 0 }),
+  scenario("stored-premature", { any: 1, prompt: 3 }, times(3, (i) => withId(i, 3)), {
+    ...ALONE,
+    formed: 0,
+    hasPrematureCluster: true,
+  }),
   scenario("growth-of-serve", { prompt: 4 }, times(3, (i) => withId(i, 3, SERVE)), {
     alone: withId(0, 1, SERVE),
     formed: 0,

@@ -9,14 +9,13 @@ import { listedFounders } from "../../../../core/forming/search.ts";
 import { LISTEN_MS } from "../../../../core/forming/start.ts";
 import { type Config, type Forming, idle, type Place } from "../../../../core/forming/state.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
-import { BeyondLimit, mayBlockLeaver, mayForgetVote, NO_FAULTS } from "./limits.ts";
+import { BeyondLimit, mayBlockLeaver, NO_FAULTS } from "./limits.ts";
 import {
   addressOf,
   areConnected,
   check,
   type Disk,
   expectIn,
-  hasIds,
   hasQuorum,
   isFormer,
   isYoung,
@@ -43,6 +42,7 @@ const DURABLE: readonly Action["type"][] = [
   "Store",
   "StoreGaveWay",
   "Identify",
+  "RememberFounders",
   "RaiseTerm",
   "StartOver",
   "Add",
@@ -247,6 +247,7 @@ export class Shell {
         if (runs(this.#processes[i]) && membersOf(this.#disk(i)).length === 1) this.#elect(i);
       }
       for (const i of this.#indexes) for (const j of this.#indexes) if (this.#dials(i, j)) this.#handshake(i, j);
+      for (const i of this.#indexes) if (stageOf(this.#processes[i]) === "Founding") this.#notify(i);
       for (const i of this.#indexes) if (!this.#keepsLeader(i)) this.update(i, { leader: undefined });
       for (const i of this.#indexes.toSorted((a, b) => lengthOf(this.#disk(b)) - lengthOf(this.#disk(a)))) {
         this.#elect(i);
@@ -355,6 +356,10 @@ export class Shell {
         return this.#write(i, { term: this.world.clusters.length + 0.5 });
       case "StartOver":
         return O.isSome(action.move) && this.#moveAside(i, action.move.value);
+      case "RememberFounders": {
+        const met = this.#peersOf(i).map((j) => this.#disk(j)).map((one) => [one.place!.id, one.incarnation] as const);
+        return this.#write(i, { met: new Map([...this.#disk(i).met ?? [], ...met]) });
+      }
       case "AllowCampaign":
         return this.update(i, { mayCampaign: true });
       case "Survey":
@@ -395,13 +400,14 @@ export class Shell {
       "recovery",
       `process ${i + 1} rejects its own directory`,
     );
-    const knownCount = log?.members.filter(({ incarnation }) => incarnation).length ?? 1;
+    const known = [...before.met?.keys() ?? []];
     const config = this.configs[i];
     // `serve` with ids accepts joins only after its list has grown.
     const isFixed = config.startsOver === "AfterGrowth" && isSame(place.founders, listedFounders(config));
     this.update(i, { state: idle(isFixed ? { ...config, acceptsJoins: false } : config), round: undefined });
-    this.#step(i, { type: "Opened", place, stored, isNew: !before.place, isEmpty: !log, knownCount });
+    this.#step(i, { type: "Opened", place, stored, isNew: !before.place, isEmpty: !log, known });
     if (!runs(this.#processes[i])) return;
+    if (this.world.foundsByMajority) this.update(i, { mayCampaign: true });
     this.#write(i, { place });
     this.#notify(i);
   }
@@ -601,7 +607,6 @@ export class Shell {
       const committed = this.world.clusters[disk.log.cluster - 1];
       const { index, isChanged } = disk.pending ?? disk.log;
       const isComplete = index === committed.index && isChanged === committed.isChanged;
-      if (!isComplete && mayForgetVote(this.world.faults, hasIds(this.configs))) throw new BeyondLimit("forgottenVote");
       check(isComplete, "durability", `process ${i + 1} is elected without a committed entry`);
       this.#write(i, { log: committed, pending: undefined });
     }

@@ -88,6 +88,8 @@ export interface World {
   /** For the invariants: the latest log of each cluster. */
   clusters: readonly Log[];
   faults: Faults;
+  /** Set while a scenario is set up as 0.15.0 would have run it. */
+  readonly foundsByMajority?: true;
 }
 
 export interface Scenario {
@@ -97,6 +99,8 @@ export interface Scenario {
   readonly alone?: Config;
   /** How many processes have formed a cluster before the first fault. */
   readonly formed: number;
+  /** Whether the added processes have founded a cluster of their own under 0.15.0, and have been stopped. */
+  readonly hasPrematureCluster?: true;
   readonly writesFirstCluster?: true;
   /** The names of the faults to inject, if not all. No move is then interrupted either. */
   readonly onlyFaults?: readonly string[];
@@ -144,10 +148,6 @@ export function stageOf({ state }: Process): string | undefined {
 export function isYoung({ disk: { place, stored }, state }: Process): boolean {
   return state?.phase === "Running" && state.config.isEphemeral && !place!.founders.has(place!.id) &&
     !stored.isEstablished;
-}
-
-export function hasIds(configs: readonly Config[]): boolean {
-  return configs.every(({ claim }) => O.isSome(claim));
 }
 
 /** The `expect` of the ephemeral processes, or `Infinity` if there are none. */
@@ -286,6 +286,12 @@ function presenceOf({ disk: { place, stored }, state }: Process): MemberView["pr
   return O.some(ownPresence(state, { ...place!, isEstablished: stored.isEstablished ?? false, uptimeMs: 0 }));
 }
 
+function missesFounders(world: World, i: number): boolean {
+  const { disk: { place } } = world.processes[i];
+  const connected = world.processes.filter((_, j) => areConnected(world, i, j));
+  return stageOf(world.processes[i]) === "Founding" && connected.length < place!.founders.size;
+}
+
 export function viewOf(world: World, i: number): View {
   const { processes } = world;
   const { disk, disk: { log }, knowsRemoval, leader, successor = "" } = processes[i];
@@ -333,6 +339,7 @@ export function viewOf(world: World, i: number): View {
         isConnected,
         silentMs,
         isPromotable: !isVoter && peer?.leader === i,
+        missesFounders: peer !== undefined && missesFounders(world, processes.indexOf(peer)),
         presence: peer ? presenceOf(peer) : O.none,
       };
     }),

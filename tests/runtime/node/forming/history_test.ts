@@ -222,9 +222,11 @@ describe("empty nodes", () => {
     assertMatch(JSON.stringify(await fleet.waitFor(stopped)), /lost its data, but its cluster still exists/);
   });
 
-  it("can complete a quorum as initial members that start late", async () => {
+  it("can complete a quorum as initial members that have missed the first election", async () => {
     await using fleet = new Fleet(3);
-    for (const id of [1, 2]) await fleet.start(id);
+    for (const id of [1, 2, 3]) await fleet.start(id);
+    await fleet.met();
+    await fleet.stop(3);
     await fleet.add(1, 1);
     await fleet.stop(1);
     await fleet.start(3);

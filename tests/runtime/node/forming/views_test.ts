@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../../core/entry.ts";
 import { knownPeer, type Presence } from "../../../../core/forming/handshake.ts";
 import { Log } from "../../../../core/log.ts";
-import { seededRandom, SimulatedClock, StartFailure } from "../../../../effects/mod.ts";
+import { seededRandom, StartFailure } from "../../../../effects/mod.ts";
 import { NodeView, type NodeViewParts } from "../../../../effects/runtime/node/forming/node_view.ts";
 import { reportOpened } from "../../../../effects/runtime/node/forming/start_over.ts";
 import { LocalState } from "../../../../effects/runtime/node/peers/local_state.ts";
@@ -99,6 +99,7 @@ function nodeWith(changes: Partial<typeof FACTS>) {
     version: local.version,
     heardAt: (id: number) => id === 2 ? 90 : -Infinity,
     presenceOf: (id: number) => id === 2 ? facts.presence : undefined,
+    missesFounders: () => false,
     sentProfiles: 0,
     sendProfiles: (): number => cluster.sentProfiles++,
   };
@@ -119,6 +120,7 @@ const SELF = {
   isConnected: true,
   silentMs: 0,
   isPromotable: false,
+  missesFounders: false,
   presence: O.none,
   ephemeralExpect: 0,
 };
@@ -314,10 +316,9 @@ Deno.test("forming learns what an opened directory holds", () => {
     const found = { hardState: O.none, identity: O.some(identity), log: FACTS.log, peers, ...more };
     const config = { ...PROGRAM, claim: O.some(placeOf(1, A, B, C)) };
     const storage = { found, write: () => {} } as unknown as OpenStorage;
-    return reportOpened(config, storage, identity, new SimulatedClock()).step[1].map(({ type }) => type).join();
+    return reportOpened(config, storage, identity)[1].map(({ type }) => type).join();
   };
   const knows = (id: number) => ({ peers: new Map([[id, knownPeer("known", 0)]]) });
-  assertEquals(open(knows(1)), "RaiseTerm,AllowCampaign");
   assertEquals(open({ ...knows(2), sawCluster: true }), "AllowCampaign");
   assertEquals(open({}, { log: logOf() }), "Listen");
   assertEquals(open(knows(2), { log: logOf(), lost: { index: 1, term: 1 } }), "AllowCampaign");

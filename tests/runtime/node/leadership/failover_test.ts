@@ -295,7 +295,11 @@ describe("at the start", () => {
   });
 
   it("a majority with a member missing waits for the election timeout", async () => {
-    await using cluster = await new Cluster(3).start([1, 2]);
+    await using cluster = await new Cluster(3).start();
+    await cluster.timeWrite(1);
+    for (const id of [1, 2, 3]) cluster.kill(id);
+    await cluster.clock.advance(10);
+    await cluster.start([1, 2]);
     assertGreaterOrEqual(await cluster.timeWrite(1), 1_000);
   });
 

@@ -80,7 +80,9 @@ Deno.test("a leader whose date is NaN keeps working", async () => {
 Deno.test("a new cluster has log time from its first command, even with an absent member", async () => {
   const cluster = new Cluster(3);
   const counters = [new TimedCounter(), new TimedCounter(), new TimedCounter()];
-  for (const id of [1, 2]) await cluster.start(id, { stateMachine: counters[id - 1] });
+  for (const id of [1, 2, 3]) await cluster.start(id, { stateMachine: counters[id - 1] });
+  await cluster.met();
+  await cluster.stop(3);
   right(await cluster.waitFor(cluster.node(1).propose(1))); // nobody leads yet
   await cluster.start(3, { stateMachine: counters[2] });
   await cluster.clock.advance(2_000);
