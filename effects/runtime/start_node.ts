@@ -14,7 +14,7 @@ import { start, type StartError } from "../../core/start.ts";
 import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
-import { errorLogger } from "../base/logging/writers.ts";
+import { defaultLogger } from "../base/logging/writers.ts";
 import { adapterHooksOf } from "../machine/adapter_hooks.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
@@ -135,7 +135,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   internal: InternalSettings,
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
-  const logger = countingLogger(settings.logger ?? errorLogger, settings.clock ?? systemClock);
+  const logger = countingLogger(settings.logger ?? defaultLogger, settings.clock ?? systemClock);
   const monitored = { ...settings, ...monitor?.settings };
   const complete = completeSettings({ ...monitored, logger, ...containObservers(monitored, logger) });
   const options = orThrow(pipe(

@@ -7,7 +7,6 @@ import { testsThatNeed } from "../support/permissions.ts";
 
 const OMITTED: Readonly<Record<string, string>> = {
   "Cannot connect to a peer": "normal while members start and stop; a finding shows an unreachable member",
-  "Dialed node": "normal when a deploy reuses an address; the dialer has a finding if it misses a member",
   "Log time is ahead of the clocks": "a finding shows it",
   "Script output": "users' data, and no failure of the node",
   "The handshake with a peer was refused": "normal during discovery; a finding shows a lockout",
@@ -50,7 +49,7 @@ test("each message that the screens omit has a reason, and is still logged", () 
 test("a file that takes the program's logger and logs to it lets a journal watch it, or has a reason", () => {
   // Only the code that reads the option `logger` needs its default. All other code is handed a logger.
   const taking = sources().filter(({ text }) =>
-    /(=|\?\?) errorLogger\b/.test(text) && /(?<!console)\.log\(/.test(text)
+    /(=|\?\?) defaultLogger\b/.test(text) && /(?<!console)\.log\(/.test(text)
   );
   assertGreater(taking.length, 3);
   const unwatched = taking.filter(({ text }) => !/\b(watchedBy|countingLogger|journal\.watch)\(/.test(text));

@@ -3,7 +3,7 @@
 import { isInstance } from "../realm.ts";
 import { errorFields } from "./error_fields.ts";
 import type { Logger } from "./logger.ts";
-import { errorLogger } from "./writers.ts";
+import { defaultLogger } from "./writers.ts";
 
 /** The `code` of the log event for a contained exception. */
 export const DIAGNOSTIC_FAILED = "DiagnosticFailed";
@@ -55,8 +55,8 @@ export function containMethods<Name extends string, Observer extends Record<Name
 
 /** Returns a logger that never throws. Standard error gets the first exception of `logger`, and the errors it drops. */
 export function containLogger(logger: Logger): Logger {
-  // `errorLogger` itself would report only one of all the loggers in this process.
-  const standardError: Logger = { log: (...event) => errorLogger.log(...event) };
+  // `defaultLogger` itself would report only one of all the loggers in this process.
+  const standardError: Logger = { log: (...event) => defaultLogger.log(...event) };
   const log = catching((...event: Parameters<Logger["log"]>) => logger.log(...event), (error, event) => {
     logFailureOnce(standardError, "logger", error);
     standardError.log(...event);

@@ -8,12 +8,11 @@ import { boundedFields, summarizeError } from "./error_fields.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
 /**
- * An event is not counted if its message or its field `reason` begins with one of these.
+ * An event is not counted if its message begins with one of these.
  * `tests/structure/logged_failures_test.ts` says why.
  */
 export const OMITTED_MESSAGES: readonly string[] = [
   "Cannot connect to a peer",
-  "Dialed node",
   "Log time is ahead of the clocks",
   "Script output",
   "The handshake with a peer was refused",
@@ -103,8 +102,7 @@ export class EventCounter {
     if (level !== "warn" && level !== "error") return;
     // The journal logs its findings, which the screens already show.
     if (fields?.["finding"] !== undefined) return;
-    const reason = String(fields?.["reason"]);
-    if (OMITTED_MESSAGES.some((start) => message.startsWith(start) || reason.startsWith(start))) return;
+    if (OMITTED_MESSAGES.some((start) => message.startsWith(start))) return;
     const now = this.#clock.now();
     const known = this.#series.get(message);
     const series: Series = known !== undefined && now - known.lastAt < MAX_QUIET_MS

@@ -133,5 +133,5 @@ function jsonValue(value: JsonValue): JsonValue {
   return typeof value === "number" && !Number.isFinite(value) ? String(value) : value;
 }
 
-/** The default logger. It writes errors to standard error, so that a node never fails silently. */
-export const errorLogger: Logger = textLogger((line) => console.error(line), { level: "error" });
+/** The default logger. It writes warnings and errors to standard error. A healthy cluster logs neither. */
+export const defaultLogger: Logger = textLogger((line) => console.error(line), { level: "warn" });

@@ -109,7 +109,7 @@ function collectNotes(
     if (notes.known === 0) {
       throw new BadInput(
         `--logs: ${paths.join(", ")}: no node log lines found. serve and startNode log to standard error, and ` +
-          "start to <data>/<node>/node.log. The default logger of startNode writes only errors.",
+          "start to <data>/<node>/node.log. The default logger of startNode writes only warnings and errors.",
       );
     }
     return { files, notes };

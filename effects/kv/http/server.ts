@@ -19,7 +19,7 @@ import { type HttpServer, serveHttp } from "../../runtime/http/server.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { SERVER_TLS } from "../../runtime/http/server_certificate.ts";
 import { nodeHandler } from "../../runtime/monitor/node_server.ts";
 import type { Problem } from "../../base/problem.ts";
@@ -116,7 +116,7 @@ export function limitedHttpServer(
 ): Either<Problem, HttpServer> {
   const limits: HttpLimits = { ...DEFAULT_LIMITS, ...options.limits };
   const { handle, service } = nodeHandler({ ...options, limits, ...resources }, { endpoints: ENDPOINTS, findEndpoint });
-  const { clock, listen, logger = errorLogger, tls } = options;
+  const { clock, listen, logger = defaultLogger, tls } = options;
   return serveHttp(handle, {
     clock,
     listen,

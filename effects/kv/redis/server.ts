@@ -13,7 +13,7 @@ import { rightsOf } from "../../runtime/http/token.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
 import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { Problem } from "../../base/problem.ts";
@@ -347,7 +347,7 @@ export class Acceptor implements RespServer {
     this.#time = turnTime(clock);
     this.#hasRoom = options.hasRoom ?? (() => true);
     const { node, clientAddress = advertisedBy(node) } = options;
-    const logger = watchedBy(node, options.logger ?? errorLogger);
+    const logger = watchedBy(node, options.logger ?? defaultLogger);
     const access = { node, clock, logger, clientAddress };
     const backend = new Backend(access, limits, options.memoryBytes ?? Infinity);
     const unread = new UnreadReplies(limits.maxUnreadBytes, clock);

@@ -7,7 +7,7 @@ import { frontEnd } from "../http/front_end.ts";
 import { REQUEST_LIMITS, type RequestLimits } from "../http/limits.ts";
 import { loadToken } from "../http/token.ts";
 import type { TokenSource } from "../node/contract/monitor_options.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { watchedBy } from "../diagnosis/journal.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { orThrow } from "../../base/problem.ts";
@@ -65,7 +65,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
 ): ClientHandler {
   options = decodeOrThrow(options, OPTION_TABLE);
   const { batches = false, clock = systemClock, codec } = options;
-  const logger = watchedBy(node, options.logger ?? errorLogger);
+  const logger = watchedBy(node, options.logger ?? defaultLogger);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
   const access = accessRules(options, clock, logger);
   const admission = new Admission(limits, clock);

@@ -9,7 +9,7 @@ import { withAnySignal } from "../../base/abortable.ts";
 import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
 import { CLOCK, DURATION, FUNCTION, LOGGER, RANDOM, required, STRING, STRINGS } from "../../base/options/types.ts";
 import { bearer } from "../http/bearer.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
 import { NO_OPTIONS, REQUEST_OPTIONS, requestOptions } from "../node/contract/request_options.ts";
@@ -127,7 +127,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
     const checked = E.tryCatch(() => requestOptions(options, CLIENT_REQUEST_OPTIONS), invalidRequest);
     if (E.isLeft(checked)) return only(checked.left);
-    const { codec, logger = errorLogger } = this.#options;
+    const { codec, logger = defaultLogger } = this.#options;
     const parts = {
       ...this.#parts,
       urls: this.#urls,

@@ -10,7 +10,7 @@ import { THRESHOLDS } from "../findings/thresholds.ts";
 import { contain } from "../../base/logging/contain.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { counterOf, EventCounter, recurringIn } from "../../base/logging/recurring.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
 /** An entry ends when its observation has not repeated for this long. */
@@ -83,7 +83,7 @@ export class Journal {
   #since: number;
 
   /** Creates an empty journal. An exception from a callback goes to `logger`, and not to the journal's caller. */
-  constructor(parts: JournalParts, logger: Logger = errorLogger) {
+  constructor(parts: JournalParts, logger: Logger = defaultLogger) {
     this.#parts = parts;
     this.#logger = logger;
     this.#counter = new EventCounter(parts.clock);

@@ -63,7 +63,7 @@ import { type Clock, wait } from "../../base/clock/clock.ts";
 import { DiskError } from "../../base/disk/disk.ts";
 import { diskError } from "../../base/disk/system_disk.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import {
   acquireLock,
   type HeldLock,
@@ -98,7 +98,7 @@ export async function holdDirectory(
   directory: string,
   clock: Clock,
   signal: AbortSignal,
-  logger: Logger = errorLogger,
+  logger: Logger = defaultLogger,
 ): Promise<Hold | null> {
   const standby = new Standby(directory, clock, logger);
   try {

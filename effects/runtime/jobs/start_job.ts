@@ -5,7 +5,7 @@ import { withAnySignal } from "../../base/abortable.ts";
 import { systemClock, wait } from "../../base/clock/clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { isShortage } from "../../base/platform/shortage.ts";
 import { threadState } from "../../base/platform/thread_state.ts";
@@ -68,7 +68,7 @@ export interface JobHandle {
 export function startJob(options: StartJobOptions, job: LeaderJob): JobHandle {
   if (typeof job !== "function") throw invalidSetting(`job must be a function, got ${typeof job}.`);
   const settings = jobSettings(options);
-  const { dataDir, logger = errorLogger } = settings;
+  const { dataDir, logger = defaultLogger } = settings;
   const jobs = threadState("closeJobByDirectory", new Map<string, () => Promise<void>>());
   const calls = threadState("jobCallByDirectory", new Map<string, LatestCall>());
   const previous = calls.get(dataDir);
@@ -135,7 +135,7 @@ class JobWorker {
   }
 
   async #run(): Promise<void> {
-    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    const { clock = systemClock, dataDir, logger = defaultLogger } = this.#settings;
     const rarely = limitRepeats(logger, { clock, everyMs: 60_000 });
     const { signal } = this.closing;
     if (!this.#latestRun.returned.aborted && !signal.aborted) void this.#limitWaitForReplacedRun();
@@ -168,7 +168,7 @@ class JobWorker {
 
   /** Counts the replaced job's run as returned once the time for it is over. */
   async #limitWaitForReplacedRun(): Promise<void> {
-    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    const { clock = systemClock, dataDir, logger = defaultLogger } = this.#settings;
     logger.log("error", RELOAD_WAITS, { dataDir });
     const over = new AbortController();
     this.#latestRun.returned.addEventListener("abort", () => over.abort());
@@ -184,7 +184,7 @@ class JobWorker {
    * displace its successor, and so on without end.
    */
   async #retire(): Promise<void> {
-    const { clock = systemClock, dataDir, logger = errorLogger } = this.#settings;
+    const { clock = systemClock, dataDir, logger = defaultLogger } = this.#settings;
     const { signal } = this.closing;
     while (!signal.aborted) {
       await wait(REMINDER_MS, clock, signal);

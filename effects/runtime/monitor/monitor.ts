@@ -12,7 +12,7 @@ import { withPreconditions } from "../http/conditions.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { countingLogger } from "../../base/logging/recurring.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
@@ -56,7 +56,7 @@ export class Monitor {
   /** Throws a `StartFailure` if `monitor` is invalid, or if its tokens or its certificate cannot be loaded. */
   constructor(given: MonitorSettings) {
     const { clock = systemClock, meters, monitor } = given;
-    const logger = countingLogger(given.logger ?? errorLogger, clock);
+    const logger = countingLogger(given.logger ?? defaultLogger, clock);
     const options: MonitorOptions = this.#options = typeof monitor === "string"
       ? { listen: monitor }
       : monitor ?? { listen: "" };

@@ -12,7 +12,7 @@ import type { RequestLimits } from "../http/limits.ts";
 import { readinessCheck } from "../http/readiness.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import type { StopReason } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import { Histogram, type Metric } from "../telemetry/metric.ts";
@@ -51,7 +51,7 @@ export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLi
   options: NodeServerOptions<Node, Limits>,
   { endpoints, findEndpoint }: Routes<NodeService<Node, Limits>>,
 ): { readonly handle: (request: Request) => Promise<Response>; readonly service: NodeService<Node, Limits> } {
-  const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none } = options;
+  const { listen, clock, hosts = [], origins = [], logger = defaultLogger, token = () => O.none } = options;
   const { adminToken, readToken } = options;
   const at = parseAddress(listen);
   const metrics = new HttpMetrics();

@@ -248,7 +248,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // Leadership.
     const connections = new Connections({ ...context, cluster, persistence, probes, reads, writes });
     this.#promises = new PromiseRecord({ ...context, connections, local: cluster.local });
-    const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, readRounds, requests });
+    const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, network, readRounds, requests });
     const job = this.job = new JobRecord({ ...context, cluster, leaderWork, probes });
     const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
     const moves = new Moves({ ...context, cluster, rpc });
@@ -626,7 +626,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const why = reason.type === "Closed" ? undefined : reason.type === "Fault" ? describeStop(reason) : reason.message;
     if (why !== undefined) {
       // A process that starts over reports that itself.
-      logger.log(this.forming.restarts ? "warn" : "error", "The node stopped", { reason: reason.type, why });
+      logger.log(this.forming.restarts ? "info" : "error", "The node stopped", { reason: reason.type, why });
       journal.add({ type: "Stopped", why, ..."code" in reason && { code: reason.code } });
     }
     const message = `The node has stopped: ${describeStop(reason)}`;

@@ -6,7 +6,7 @@ import { withAnySignal } from "../../base/abortable.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { causeChain, errorFields } from "../../base/logging/error_fields.ts";
 import type { LogFields, Logger } from "../../base/logging/logger.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { JobStatus } from "../node/contract/job_status.ts";
 import type { JobRecord } from "../node/leadership/job_record.ts";
@@ -60,7 +60,7 @@ export class JobRunner {
   #previous = { term: 0, last: 0 };
 
   constructor(node: JobNode, job: Job, options: Omit<MemberOptions, "id">) {
-    const { clock = systemClock, jobGraceMs = ABORT_GRACE_MS, logger = errorLogger } = options;
+    const { clock = systemClock, jobGraceMs = ABORT_GRACE_MS, logger = defaultLogger } = options;
     this.#graceMs = jobGraceMs;
     this.#node = node;
     this.#job = job;

@@ -4,7 +4,7 @@ import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { systemClock } from "../../base/clock/clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { logFailureOnce } from "../../base/logging/contain.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
@@ -93,7 +93,7 @@ export async function startMember<Command, Reply, Query, Answer>(
     options,
     signal,
   );
-  const { acceptJoins = true, appVersion = 0, clock = systemClock, logger = errorLogger } = options;
+  const { acceptJoins = true, appVersion = 0, clock = systemClock, logger = defaultLogger } = options;
   // A recording covers one cluster, and the previous member has closed it.
   const recorder = previous === undefined ? options.recorder : undefined;
   const entry = entryOf(options, cluster, ownStorage);
@@ -135,7 +135,7 @@ async function placeMember(
   entry: Partial<Config>,
   isRepeated: boolean,
 ): Promise<Omit<DiscoveredSettings, "acceptJoins">> {
-  const { address, clock = systemClock, id, logger = errorLogger, transport } = options;
+  const { address, clock = systemClock, id, logger = defaultLogger, transport } = options;
   const cluster = membersById(options.cluster);
   if (id === undefined) {
     const once = limitRepeats(logger, { clock, everyMs: Infinity });
@@ -160,7 +160,7 @@ export class Member {
   #failure: string | undefined;
 
   constructor(node: MemberNode, options: Omit<MemberOptions, "id">, work: PendingWork) {
-    const { logger = errorLogger } = options;
+    const { logger = defaultLogger } = options;
     this.#node = node;
     this.#logger = logger;
     this.#work = work;

@@ -4,7 +4,7 @@ import { waitsOf } from "../../../core/blocking.ts";
 import type { Exclusion } from "../../../core/forming/action.ts";
 import { LOST_MAJORITY } from "../findings/lost_majority.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { NodeHandle } from "../node/api.ts";
 import type { Status } from "../node/contract/raft_node.ts";
@@ -29,7 +29,7 @@ export class OutageWatch {
   readonly #isListedAlone: boolean;
 
   constructor(node: WatchedNode, options: Omit<MemberOptions, "id">) {
-    const { clock = systemClock, electionMs = 1_000, logger = errorLogger } = options;
+    const { clock = systemClock, electionMs = 1_000, logger = defaultLogger } = options;
     this.#node = node;
     this.#clock = clock;
     this.#logger = logger;

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { systemClock, wait } from "../../base/clock/clock.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { mayWait } from "../start_node.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -30,7 +30,7 @@ export function waitingForPredecessor(
   options: Omit<MemberOptions, "id">,
   signal: AbortSignal | undefined,
 ): { readonly storage: Storage; readonly transport: Transport } {
-  const { clock = systemClock, jobGraceMs = 0, logger = errorLogger } = options;
+  const { clock = systemClock, jobGraceMs = 0, logger = defaultLogger } = options;
   const limitMs = MAX_PREDECESSOR_MS + Math.max(0, jobGraceMs - ABORT_GRACE_MS);
   const limit = `${Math.round(limitMs / 1_000)} seconds`;
   let deadline: number | undefined;

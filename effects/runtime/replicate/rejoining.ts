@@ -2,7 +2,7 @@
 // removed as an ephemeral member. The member is closed, which ends its job, and a new one is started, which joins.
 import { withAnySignal } from "../../base/abortable.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { NodeHandle } from "../node/api.ts";
 import { StartFailure } from "../node/contract/failures.ts";
 import { extendTimeout } from "../node/state/engine.ts";
@@ -129,7 +129,7 @@ export class Rejoining<Handle extends ClusterMember> {
 
   #watchForEarlyExit(stopped: Promise<void>): void {
     const options = this.#options;
-    const expect = (): void => expectClose(stopped, options.logger ?? errorLogger);
+    const expect = (): void => expectClose(stopped, options.logger ?? defaultLogger);
     // The program's listener may exit before ours gets the signal, which is as harmful to an ephemeral member.
     if (options.closeOnSignal && "ephemeralMember" in options && options.ephemeralMember) expect();
     else this.#closing.signal.addEventListener("abort", expect);
@@ -153,7 +153,7 @@ export class Rejoining<Handle extends ClusterMember> {
         this.#current = await start({ previous: this.#current.node, signal });
       } catch (error) {
         if (signal.aborted) return;
-        const { logger = errorLogger } = this.#options;
+        const { logger = defaultLogger } = this.#options;
         logger.log("error", "This process cannot join the original cluster, and stops.", { reason: reasonOf(error) });
         throw error;
       }

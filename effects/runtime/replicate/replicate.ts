@@ -1,7 +1,7 @@
 // Replicates a `(state, action) => state` reducer, without codec or snapshot code.
 import * as E from "fp-ts/lib/Either.js";
 import { JOB_PRIORITY_BONUS } from "../../../core/priority.ts";
-import { errorLogger } from "../../base/logging/writers.ts";
+import { defaultLogger } from "../../base/logging/writers.ts";
 import { FUNCTION } from "../../base/options/types.ts";
 import { NO_OPTIONS } from "../node/contract/request_options.ts";
 import { attemptNow } from "../../base/problem.ts";
@@ -132,7 +132,7 @@ function createStore<State, Action>(
   shown: Shown | undefined,
 ): Store {
   const untyped = reducer as (state: unknown, action: unknown) => unknown;
-  const created = attemptNow(() => new Store(options, untyped, initialState, options.logger ?? errorLogger, shown));
+  const created = attemptNow(() => new Store(options, untyped, initialState, options.logger ?? defaultLogger, shown));
   if (E.isLeft(created)) throw invalidSetting(created.left.message);
   return created.right;
 }

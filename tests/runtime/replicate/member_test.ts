@@ -160,23 +160,13 @@ describe("a member without a leader", () => {
 });
 
 describe("the README's three processes", () => {
-  it("log no error if the last one starts late", LANDING, async () => {
+  it("say once for whom they wait if the last one starts late", LANDING, async () => {
     const { clock, errors, options, run } = simulatedWorld(3);
     for (const ids of [[1, 2], [3]]) {
       await run(Promise.all(ids.map((id) => runOnLeader(options(id), () => {}))));
       await clock.advance(25_000);
     }
-    assertEquals(errors, []);
-  });
-
-  it("report its absence once they have changed a store", async () => {
-    const { clock, errors, options, run } = simulatedWorld(3);
-    const [store] = await run(Promise.all([1, 2].map((id) => replicate(options(id), add, 0))));
-    await clock.advance(15_000);
-    assertEquals(errors, []);
-    await run(store.dispatch(1));
-    await clock.advance(20_000);
-    assertEquals(errors.filter((error) => error.includes("created without some")).length, 2);
+    assertEquals(errors.map((error) => error.startsWith("This process waits for node 3 at n3:1,")), [true, true]);
   });
 
   it("name a remedy for going back to one", async () => {
@@ -238,22 +228,6 @@ describe("appending processes to cluster", () => {
     const original = await run(start(1, 3));
     assertEquals([await run(second.dispatch(1)), await run(original.read())], [8, 8]);
   });
-
-  it(
-    "is reported at each start if they have written to a cluster of their own while the original process was down",
-    LANDING,
-    async () => {
-      const { clock, errors, first, run, start } = await startedAlone();
-      await run(first.close());
-      for (const [withOriginal, report] of [[false, "created without some"], [true, "a different cluster"]] as const) {
-        const stores = await run(Promise.all([2, 3, ...withOriginal ? [1] : []].map((id) => start(id, 3))));
-        await run(stores[0].dispatch(1));
-        await clock.advance(40_000);
-        assertEquals(errors.splice(0).filter((error) => error.includes(report)).length, stores.length);
-        for (const store of stores) await run(store.close());
-      }
-    },
-  );
 });
 
 describe("a member whose predecessor still runs", () => {

@@ -17,6 +17,7 @@ import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { Counter } from "../node/counter.ts";
+import { foundingByMajority } from "../node/forming/by_majority.ts";
 import { pipeWorld } from "../transport/pipes.ts";
 
 const add = (sum: number, by: number): number => sum + by;
@@ -47,6 +48,11 @@ class Machines {
     };
   }
 
+  /** The options of an added process that founds a cluster of three without process 1. */
+  premature(n: number) {
+    return { ...this.options(n, 3), id: n, transport: foundingByMajority(this.world.transport(n)) };
+  }
+
   async own<H extends Pick<Handle, "close">>(starting: Promise<H>): Promise<H> {
     const handle = await this.clock.waitFor(starting);
     this.#handles.push(handle);
@@ -72,9 +78,10 @@ const ENTRY_POINTS: Readonly<Record<string, (options: Options) => Promise<Handle
   replicate: (options) => raft.replicate(options, add, 0),
   runOnLeader: (options) => raft.runOnLeader(options, () => {}),
   "the tie-breaker": (options) => startTieBreaker(options),
-  async startNode({ id, ...options }) {
+  async startNode({ cluster: peers, expect, id, ...options }) {
+    const { address, clock, logger, random, storage, transport } = options;
     const placed = id === undefined
-      ? await raft.discoverCluster({ ...options, peers: options.cluster })
+      ? await raft.discoverCluster({ address, clock, expect, logger, peers, random, storage, transport })
       : { id, cluster: { 1: addressOf(1) }, acceptJoins: true };
     const node = await raft.startNode({ ...options, ...placed, stateMachine: new Counter() });
     return { node, close: () => node.close() };
@@ -179,7 +186,10 @@ landingTest("a process that gives way reports its requests, and starts no run be
   await using m = new Machines();
   const [runs, released] = [[] as number[], Promise.withResolvers<void>()];
   const start = (id: number, size: number) =>
-    m.own(raft.replicate({ ...m.options(id, size), id }, add, 0, () => id > 1 && runs.push(id) && released.promise));
+    m.own(
+      raft.replicate(id > 1 ? m.premature(id) : { ...m.options(id, size), id }, add, 0, () =>
+        id > 1 && runs.push(id) && released.promise),
+    );
   const alone = await start(1, 1);
   await m.clock.waitFor(alone.dispatch(7).then(() => alone.close()));
   const added = [await start(2, 3), await start(3, 3)];
@@ -280,8 +290,8 @@ releaseTest("the monitor answers while a process starts over, and closes with th
       started.runs++;
       return released.promise;
     };
-    const second = await whileAdvancing(m.clock, () => raft.runOnLeader({ ...m.options(2, 3), id: 2, monitor }, job));
-    await m.own(raft.runOnLeader({ ...m.options(3, 3), id: 3 }, () => {}));
+    const second = await whileAdvancing(m.clock, () => raft.runOnLeader({ ...m.premature(2), monitor }, job));
+    await m.own(raft.runOnLeader(m.premature(3), () => {}));
     await m.until(() => O.isSome(second.node.status().lead));
     right(await m.clock.waitFor(second.node.transferLeadership(2)));
     await m.until(() => started.runs > 0);

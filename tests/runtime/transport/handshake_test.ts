@@ -151,7 +151,8 @@ Deno.test("a handshake", async (t) => {
   await t.step("is retried with backoff after a refusal, and logged once on each side", async () => {
     const world = pipeWorld();
     const a = await start(world, 1);
-    const b = await start(world, 2, { admit: () => E.left("node 1 was removed") });
+    const reason = "Node 1 has lost its data. [LostData 1]";
+    const b = await start(world, 2, { admit: () => E.left(reason) });
     a.transport.setPeers(new Map([[2, b.address]]));
     await world.clock.advance(300_000);
     const { calls } = world.network;
@@ -160,7 +161,7 @@ Deno.test("a handshake", async (t) => {
     assert(pauses[0] >= 25 && pauses[0] <= 50, `pauses[0]: ${pauses[0]}`);
     for (const pause of pauses.slice(10)) assert(pause >= 15_000 && pause <= 30_000, `pause: ${pause}`);
     assertEquals(new Set(pauses).size, pauses.length); // jitter keeps nodes from retrying in lockstep
-    const fields = { peer: 2, address: "node-2:1", reason: "node 1 was removed" };
+    const fields = { peer: 2, address: "node-2:1", reason };
     assertEquals(a.logged, [{ message: "The handshake with a peer was refused.", fields }]);
     assertEquals(b.logged.map(({ message }) => message), ["A connection was refused."]);
     assertEquals(b.transport.violations(), calls.length);

@@ -4,7 +4,7 @@ import { systemClock } from "../../../base/clock/clock.ts";
 import { containLogger } from "../../../base/logging/contain.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
 import { counterOf } from "../../../base/logging/recurring.ts";
-import { errorLogger } from "../../../base/logging/writers.ts";
+import { defaultLogger } from "../../../base/logging/writers.ts";
 import { decodeOptions, type OptionTable } from "../../../base/options/decode.ts";
 import {
   arrayOf,
@@ -125,7 +125,7 @@ export const NODE_DEFAULTS = {
   acceptJoins: false,
   seeds: [],
   appVersion: 0,
-  logger: errorLogger,
+  logger: defaultLogger,
   clock: systemClock,
   random: systemRandom,
   clients: () => NO_CLIENTS,

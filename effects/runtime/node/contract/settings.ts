@@ -80,7 +80,7 @@ export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOption
   readonly clock?: Clock;
   /** The source of randomness. Default: `systemRandom`. */
   readonly random?: Random;
-  /** Receives log lines. Default: only errors are logged, to stderr. */
+  /** Receives log lines. Default: warnings and errors go to stderr. */
   readonly logger?: Logger;
   /** Traces proposals. Default: no tracing. */
   readonly tracer?: NodeTracer;

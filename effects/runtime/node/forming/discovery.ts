@@ -13,7 +13,7 @@ import { type Config, type Forming, idle } from "../../../../core/forming/state.
 import { listedFounders } from "../../../../core/forming/search.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
 import { type Clock, dateOf, systemClock, wait } from "../../../base/clock/clock.ts";
-import { errorLogger } from "../../../base/logging/writers.ts";
+import { defaultLogger } from "../../../base/logging/writers.ts";
 import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
 import {
   CLOCK,
@@ -249,7 +249,7 @@ class Search {
     this.#storage = storage;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
-    this.#logger = options.logger ?? errorLogger;
+    this.#logger = options.logger ?? defaultLogger;
     this.#beganAt = this.#clock.now();
     this.#prober = new Prober(this.#clock);
     this.#state = idle(config);

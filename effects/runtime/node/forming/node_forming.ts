@@ -46,7 +46,7 @@ const CALM_TICK_MS = 200;
 /** Longer than a survey takes if it must wait for a dead address. */
 const LEADER_REPORT_MS = 7_000;
 
-/** A wait that lasts this long is logged as an error, which the default logger shows. */
+/** A wait that lasts this long is logged as an error. */
 export const LONG_WAIT_MS = 30_000;
 
 /** The founders of a healthy cluster meet sooner than this. */
@@ -62,7 +62,7 @@ const REMOVALS: Readonly<Record<RemovalCause, readonly [LogLevel, string]>> = {
 
 const DEPARTURES: Readonly<Record<Exclude<ActionOf<"Close">["outcome"], "Stays">, readonly [LogLevel, string]>> = {
   Left: ["info", "This process has left its cluster."],
-  LastVoter: ["warn", "This process is the last voter, and closes without leaving. Its directory holds the state."],
+  LastVoter: ["info", "This process is the last voter, and closes without leaving. Its directory holds the state."],
   TimedOut: [
     "error",
     "This process closes without knowing that it has left. If the others then lack a majority, start it again with its data.",

@@ -6,8 +6,10 @@ import { isFit } from "../../../../core/campaign.ts";
 import { asksForShortPromises, isLeaseRevoked } from "../../../../core/lease.ts";
 import type { Work } from "../../../../core/leadership/view.ts";
 import type { Leader, Node } from "../../../../core/node.ts";
+import { voteResult } from "../../../../core/quorum.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
+import { type PeerNetwork } from "../peers/peer_network.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
@@ -16,6 +18,7 @@ import type { Requests } from "../requests/requests.ts";
 
 interface LeaderWorkParts extends NodeContext {
   readonly lease: LeaseClock;
+  readonly network: Pick<PeerNetwork, "isConnected">;
   readonly readRounds: ReadRounds;
   readonly requests: Requests;
 }
@@ -28,6 +31,8 @@ const BLOCK_TIMEOUTS = 0.25;
 
 const LEASE_LAPSED = "The leader's work was aborted because its lease lapsed: no quorum answered in time. " +
   "If this happens on a busy machine or a slow network, increase electionMs";
+
+const PEERS_GONE = "The leader's work was aborted because it is not connected to a majority of the voters";
 
 const NOT_RENEWED = "The leader's work was aborted because its lease lapsed while this process was blocked or paused";
 
@@ -201,7 +206,7 @@ export class LeaderWork {
   }
 
   #explainLapse(node: Leader): void {
-    const { clock, lease, logger, settings: { tickMs } } = this.#parts;
+    const { clock, lease, logger, network, settings: { tickMs } } = this.#parts;
     const now = clock.now();
     // The margin covers the time between two readings of the clock.
     const isEarly = now < this.#workEndsAt - 1;
@@ -209,6 +214,9 @@ export class LeaderWork {
     this.wasDisconnected = isEarly && !hasJumped && asksForShortPromises(node);
     // A process that runs notices the lapse well before the end of the whole lease.
     this.wasBlocked = !isEarly && (now > this.leaseEndsAt || now <= this.#blamesBlockUntil);
+    const connected = node.configuration.members.map((id) => id === node.id || network.isConnected(id));
+    // That is how a cluster shuts down. The transport warns if the peers stay away.
+    if (voteResult(node.configuration, connected) !== "won") return logger.log("info", PEERS_GONE);
     const lapse = this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED;
     logger.log("warn", hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse);
   }

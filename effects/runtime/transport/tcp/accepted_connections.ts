@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
+import { type LogLevel } from "../../../base/logging/logger.ts";
 import { checkMessage } from "../check_message.ts";
 import { HeartbeatEcho } from "../heartbeat_echo.ts";
 import { PROBE_REFUSED } from "../refusal.ts";
@@ -171,7 +172,8 @@ export class AcceptedConnection {
     const mine = isKnown ? introduce(context, theirs.from, theirs.kind) : introduce(context, 0, "messages");
     if (isKnown) this.#peerName = String(theirs.from);
     const agreed = match(mine, theirs);
-    if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined);
+    // Addresses pass to other nodes in a healthy deploy. The dialer warns if a mismatch lasts.
+    if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined, "info");
     if (!isKnown) return;
     if (!this.#socket.certifies(theirs.from)) {
       return this.#refuse(`The dialing peer's certificate is not valid for node ${theirs.from}.`);
@@ -190,9 +192,9 @@ export class AcceptedConnection {
     this.connection.closeWith({ type: "Probe", payload: answer }, "the probe was answered");
   }
 
-  #refuse(reason: string, dialer?: Introduction): void {
+  #refuse(reason: string, dialer?: Introduction, level: LogLevel = "warn"): void {
     this.#context.counters.violations++;
-    this.#context.log.log("warn", "A connection was refused.", { peer: this.#peerName, reason });
+    this.#context.log.log(level, "A connection was refused.", { peer: this.#peerName, reason });
     const introduction = dialer && dialer.minor >= PROFILE_SINCE_MINOR && this.#socket.certifies(dialer.from)
       ? introduce(this.#context, dialer.from, dialer.kind)
       : undefined;

@@ -8,7 +8,7 @@ import type { Cancel } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { redialMs } from "../connection_watcher.ts";
 import type { Count, LinkState } from "../peer_state.ts";
-import { DISCOVERING } from "../refusal.ts";
+import { decodeRefusal, DISCOVERING } from "../refusal.ts";
 import type { WhyUnsent } from "../transport.ts";
 import { Backoff, DialedConnection, type DialFailure, type DialTarget } from "./dialed_connection.ts";
 import type { Connection, ConnectionService } from "./connection.ts";
@@ -18,6 +18,9 @@ import type { Packet } from "./packet.ts";
 import { SilenceWatch } from "./silence.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
+
+/** A healthy deploy makes a peer unreachable, or puts another node at its address, for less than this. */
+const MAX_RESTART_MS = 60_000;
 
 /** An outbound connection that reconnects with backoff. */
 export class Link implements LinkState {
@@ -30,6 +33,8 @@ export class Link implements LinkState {
   #service: MessageSender | null = null;
   #retry: Option<Cancel> = O.none;
   #openedAt = 0;
+  /** When the first of the current failures to connect occurred. */
+  #failingSince: number | undefined;
   #isClosed = false;
   refusal: string | undefined;
 
@@ -150,7 +155,7 @@ export class Link implements LinkState {
       closed: (reason) => this.#lost(service, reason),
     });
     this.#service = service;
-    this.refusal = undefined;
+    this.refusal = this.#failingSince = undefined;
     this.#openedAt = context.local.clock.now();
     context.reachability.restored(id);
     context.local.logger.log("info", "Connected to a peer.", { peer: id, address: this.#target });
@@ -159,10 +164,13 @@ export class Link implements LinkState {
 
   #failed({ refused, reason }: DialFailure): void {
     const { id } = this;
-    const { log, limits } = this.#context;
+    const { log, limits, local: { clock } } = this.#context;
+    this.#failingSince ??= clock.now();
     this.refusal = refused ? reason : undefined;
     const message = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
-    log.log("warn", message, { peer: id, address: this.#target, reason });
+    const isBarred = reason !== DISCOVERING && decodeRefusal(reason) !== undefined;
+    const needsOperator = isBarred || clock.now() - this.#failingSince >= MAX_RESTART_MS;
+    log.log(needsOperator ? "warn" : "info", message, { peer: id, address: this.#target, reason });
     // A process that has just been added soon has its id. It knows only the founders, so it may never dial this node.
     const isLasting = refused && reason !== DISCOVERING;
     this.#connectLater(isLasting ? limits.refusedBackoffMs : limits.longestBackoffMs);

@@ -234,7 +234,7 @@ export async function listenWhenResolved(
     if (signal?.aborted || clock.now() >= deadline) {
       return E.left(`the name does not resolve to this machine (${result.left})`);
     }
-    log.log("warn", "Waiting for this node's host name to resolve.", { host: at.hostname, reason: result.left });
+    log.log("info", "Waiting for this node's host name to resolve.", { host: at.hostname, reason: result.left });
   }
 }
 

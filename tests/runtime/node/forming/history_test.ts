@@ -14,6 +14,7 @@ import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts
 import type { Transport } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../support/either.ts";
 import { alarmsOf } from "../cluster.ts";
+import { foundingByMajority } from "./by_majority.ts";
 import { Fleet } from "./fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
 
@@ -53,7 +54,9 @@ describe("the cluster id", LANDING, () => {
     right(await fleet.change(1, { remove: [2, 3] }));
     await fleet.stop(1);
     await fleet.wipe(2, 3);
-    for (const id of [2, 3]) await fleet.start(id);
+    for (const id of [2, 3]) {
+      await fleet.start(id, { transport: foundingByMajority(fleet.network.transport(`node-${id}`)) });
+    }
     await fleet.leader();
     return fleet;
   }
