@@ -8,7 +8,7 @@
  *
  * @module
  */
-export { assertExplored, type Demands, ExplorationFailure, explore, recordTrace } from "./explore.ts";
+export { assertExplored, type Demands, ExplorationFailure, explore } from "./explore.ts";
 export type { Bounds, Budget, Limits } from "./bounds.ts";
 export type {
   Counterexample,

@@ -559,7 +559,7 @@ const UNFOUNDED = { isEmpty: true, hadTerms: false, leader: O.none };
 const ONE_ABSENT = { ...UNFOUNDED, ...members({}, {}, { isConnected: false }) };
 const FOUNDS = "RememberFounders AllowCampaign -> Member";
 
-table("founding", [
+table("the first start", [
   ["all founders have met", inNode(tick(0), UNFOUNDED, FOUNDING), FOUNDS],
   ["one is absent", inNode(tick(0), ONE_ABSENT, FOUNDING), ""],
   ["one misses another", inNode(tick(0), { ...UNFOUNDED, ...members({}, { missesFounders: true }, {}) }, FOUNDING), ""],

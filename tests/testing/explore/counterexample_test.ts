@@ -5,9 +5,9 @@ import {
   ExplorationFailure,
   explore,
   type ExploreOptions,
-  recordTrace,
   type WorldView,
 } from "../../../effects/testing/explore/mod.ts";
+import { recordTrace } from "../../../effects/testing/explore/explore.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { readRecording } from "../../../effects/replay/recording/reader.ts";
