@@ -116,6 +116,7 @@
  * | what the host reports | `facts.ts`, `priority.ts` |
  * | promises and leases | `lease.ts` |
  * | elections without the timer | `early_election.ts`, `leaderless.ts`, `blocking.ts` |
+ * | elections on slow disks | `election_pace.ts` |
  * | choosing a successor | `succession.ts` |
  * | elections during a membership change | `commit_notice.ts` |
  *

@@ -240,12 +240,6 @@ export function resumed(progress: Progress): Progress {
 }
 
 // Windows are compared by identity, because non-empty windows are rarely equal.
-function isSameProgress(a: Progress, b: Progress): boolean {
-  return a.match === b.match && a.next === b.next && a.sentCommit === b.sentCommit &&
-    a.recentActive === b.recentActive && a.state === "replicate" && b.state === "replicate" &&
-    a.paused === b.paused && a.inflights === b.inflights;
-}
-
 function replicating(match: number, next: number, sentCommit: number, inflights: Inflights): Replicate {
   return { state: "replicate", match, next, sentCommit, recentActive: true, paused: false, inflights };
 }

@@ -29,5 +29,7 @@ export function logObservation(node: NodeId, observation: Observation, logger: L
   }
   if (cause.type === "Alert") fields.code = cause.code ?? null;
   const steps = nextSteps([{ cause, from, to, effects: [] }], { voters: [], hasLeader: true });
-  logger.log(steps.length > 0 ? "error" : "warn", [describeFault({ cause, from, to }), ...steps].join(" "), fields);
+  // Requests also fail in a healthy restart, and their callers get each failure.
+  const level = steps.length > 0 ? "error" : cause.type === "FailedRequests" ? "info" : "warn";
+  logger.log(level, [describeFault({ cause, from, to }), ...steps].join(" "), fields);
 }

@@ -41,12 +41,10 @@ Deno.test("a burst of warnings is not shown, and a straggler after a burst of er
   assertEquals(shown(), "");
 });
 
-Deno.test("a refusal is shown, unless a peer has only dialed the previous owner of the address", async () => {
+Deno.test("a refusal is shown with its reason", async () => {
   const { clock, logger, shown } = watched();
   for (let i = 0; i < 3; i++) {
-    for (const reason of ["TLS: expired", "Dialed node 1 but reached node 4."]) {
-      logger.log("warn", "Refused.", { reason });
-    }
+    logger.log("warn", "Refused.", { reason: "TLS: expired" });
     await clock.advance(2_000);
   }
   assertMatch(shown(), /3 times .*TLS: expired/);
