@@ -94,7 +94,7 @@ export function* serialize(root: object): Generator<string> {
 
 /** Copies a value that `toJson` accepts, including its `undefined` properties. */
 export function copyOf(value: unknown): unknown {
-  return Array.isArray(value) ? Array.from(value, copyOf) : isContainer(value) ? mapObject(value, copyOf) : value;
+  return Array.isArray(value) ? value.map(copyOf) : isContainer(value) ? mapObject(value, copyOf) : value;
 }
 
 const SIZES = new WeakMap<Container, number>();

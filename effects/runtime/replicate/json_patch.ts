@@ -118,9 +118,9 @@ export function valuesOf(object: Container, keys: readonly string[]): readonly u
 }
 
 function editObject(old: Container, patch: readonly Patch[], build: Build): Container {
-  const removed = new Set(patch[1] as string[]);
-  const keys = keysOf(old).filter((key) => !removed.has(key));
-  const isSmall = keys.length < MIN_DICTIONARY_KEYS && removed.size === 0;
+  const removed = patch[1] as string[];
+  const keys = removed.length === 0 ? KEYS.get(old)?.slice() ?? Object.keys(old) : withoutKeys(keysOf(old), removed);
+  const isSmall = keys.length < MIN_DICTIONARY_KEYS && removed.length === 0;
   const result = isSmall ? { ...old } : {};
   if (!isSmall) { for (const key of keys) define(result, key, old[key]); }
   let isOrdered = true;
@@ -135,6 +135,11 @@ function editObject(old: Container, patch: readonly Patch[], build: Build): Cont
   if (isOrdered && keys.length >= MIN_DICTIONARY_KEYS) KEYS.set(result, keys);
   KEYS.delete(old);
   return result;
+}
+
+function withoutKeys(keys: readonly string[], removed: readonly string[]): string[] {
+  const set = new Set(removed);
+  return keys.filter((key) => !set.has(key));
 }
 
 function editDraftObject(draft: Container, patch: readonly Patch[], build: Build): Container {

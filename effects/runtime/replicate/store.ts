@@ -24,6 +24,7 @@ import { retentionOf, SESSION_LIMITS } from "../session/sessions.ts";
 import { copyOf, NotJson, sizeOf } from "./frozen_json.ts";
 import type { Patch } from "./json_patch.ts";
 import { toJson } from "./json_diff.ts";
+import { Deadlines } from "../http/deadlines.ts";
 import { LegacyActions } from "./legacy_actions.ts";
 import type { Member } from "./member.ts";
 import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
@@ -140,6 +141,8 @@ export class Store {
   readonly #stopped = new AbortController();
   readonly #limits: { readonly maxCommandBytes: number; readonly maxWaiting: number };
   readonly #retries: RetryContext;
+  /** The requests with the default timeout share one timer. */
+  readonly #deadlines: Deadlines;
   readonly #legacy: LegacyActions;
   #node!: StoreNode;
   #member!: Member;
@@ -191,6 +194,7 @@ export class Store {
       ...timeoutsOf(options),
       status: () => this.#node.status(),
     };
+    this.#deadlines = new Deadlines(clock, this.#retries.timeoutMs);
     this.#tokenPrefix = randomName(random, 8);
     this.machine = new StoreMachine(this.#reducer, clock, {
       wantsEachState: () => this.view.hasSubscribers,
@@ -236,6 +240,7 @@ export class Store {
     this.#legacy.attach(node);
     void node.stopped.then(() => {
       this.#stopped.abort();
+      this.#deadlines.close();
       this.#wake();
       for (const request of this.#requests) this.#giveUp(request, rejection("Aborted"));
     });
@@ -289,7 +294,7 @@ export class Store {
       const abort = (): void => this.#giveUp(request, rejection("Aborted"));
       // The node knows better whether a sent action can still take effect, so `#send` enforces its deadline.
       const expire = (): void => void (request.isSent || this.#giveUp(request));
-      const cancel = timeoutMs < Infinity ? this.#clock.after(timeoutMs, expire) : undefined;
+      const cancel = this.#expireAfter(timeoutMs, expire);
       const settle = (outcome: Outcome): void => {
         if (this.#requests.delete(request)) this.#node.writeEnded(beganAt);
         cancel?.();
@@ -315,6 +320,11 @@ export class Store {
       this.#requests.add(request);
       this.#writing ??= this.#startWriting();
     });
+  }
+
+  #expireAfter(timeoutMs: number, expire: () => void): Cancel | undefined {
+    if (timeoutMs === Infinity) return undefined;
+    return timeoutMs === this.#retries.timeoutMs ? this.#deadlines.start(expire) : this.#clock.after(timeoutMs, expire);
   }
 
   /** Call when `leading` aborts. Rejects the dispatches and ends the subscriptions that a run of the job made with it. */
