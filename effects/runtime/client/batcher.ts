@@ -28,11 +28,18 @@ interface BatcherParts {
   readonly random: Random;
 }
 
+/** The headers of a single request. They are a plain object, because `Headers` for each call of a batch would be slow. */
+export interface CallHeaders {
+  readonly "content-type": string;
+  readonly authorization?: string;
+  /** The caller's own key. */
+  readonly "idempotency-key"?: string;
+}
+
 /** A command or query that a caller waits for. */
 interface Call {
   readonly body: Bytes;
-  /** The headers of a single request, with the caller's token and its own idempotency key, if any. */
-  readonly headers: Headers;
+  readonly headers: CallHeaders;
   readonly deadline: number;
   readonly signal: AbortSignal | undefined;
   /** Only the first result counts. */
@@ -104,7 +111,7 @@ export class Batcher {
   /** Resolves with the response body or an error within `timeoutMs`. */
   async send(
     body: Bytes,
-    headers: Headers,
+    headers: CallHeaders,
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<Either<ClientError, Bytes>> {
@@ -120,13 +127,13 @@ export class Batcher {
 
   async #enqueue(
     body: Bytes,
-    headers: Headers,
+    headers: CallHeaders,
     timeoutMs: number,
     signal?: AbortSignal,
   ): Promise<Either<ClientError, Bytes>> {
     const { clock, sender } = this.#parts;
     const deadline = clock.now() + timeoutMs;
-    const hasOwnKey = headers.has("idempotency-key");
+    const hasOwnKey = headers["idempotency-key"] !== undefined;
     if (!hasOwnKey && (this.#inFlight >= MAX_REQUESTS || this.#turns.size > 0)) {
       const turn = new AbortController();
       this.#turns.add(turn);
@@ -150,7 +157,7 @@ export class Batcher {
     this.#cancelLinger = null;
     const calls = this.#queue.sort((a, b) => a.deadline - b.deadline);
     this.#queue = [];
-    for (const sameToken of groupBy(calls, ({ headers }) => headers.get("authorization")).values()) {
+    for (const sameToken of groupBy(calls, ({ headers }) => headers.authorization).values()) {
       for (const batch of splitIntoBatches(sameToken)) void this.#submit(batch);
     }
   }
@@ -280,7 +287,7 @@ export class Batcher {
   }
 
   #request(call: Call, { key, session }: Identity, extra: NodeRequest["parameters"]): NodeRequest {
-    const headers = new Headers(call.headers);
+    const headers = new Headers({ ...call.headers });
     // A command in a session also has a key, because middleware may require or log one.
     if (key !== undefined) headers.set("idempotency-key", key);
     const parameters = { ...this.#kind.parameters, ...extra };

@@ -18,8 +18,8 @@ import { reasonOf } from "../../base/problem.ts";
 import { type Random, systemRandom } from "../../base/random/random.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { ClientError, Fetch } from "./attempt.ts";
-import { type ClientRejected } from "./attempt.ts";
-import { Batcher, type RequestKind } from "./batcher.ts";
+import type { ClientRejected } from "./attempt.ts";
+import { Batcher, type CallHeaders, type RequestKind } from "./batcher.ts";
 import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
@@ -97,6 +97,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   readonly #batchers = new Map<string, Batcher>();
   /** Watches whose start position is not fixed yet. */
   readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
+  #lastHeaders: { readonly token: string | undefined; readonly headers: CallHeaders } | undefined;
 
   constructor(options: ClientOptions<Command, Reply, Query, Answer>) {
     const { clock = { after, now }, fetch = globalThis.fetch.bind(globalThis), nodes, random = systemRandom } = options;
@@ -125,18 +126,18 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
-    const checked = E.tryCatch(() => requestOptions(options, CLIENT_REQUEST_OPTIONS), invalidRequest);
-    if (E.isLeft(checked)) return only(checked.left);
+    const decoded = E.tryCatch(() => requestOptions(options, CLIENT_REQUEST_OPTIONS), invalidRequest);
+    if (E.isLeft(decoded)) return only(decoded.left);
     const { codec, logger = defaultLogger } = this.#options;
     const parts = {
       ...this.#parts,
       urls: this.#urls,
       codec,
       logger,
-      headers: () => this.#headers({}),
+      headers: () => new Headers(authorization(this.#token())),
       closed: this.#sender.closed,
     };
-    const watch = new ClientWatch(parts, checked.right);
+    const watch = new ClientWatch(parts, decoded.right);
     this.#startingWatches.add(watch);
     void watch.started.then(() => this.#startingWatches.delete(watch));
     return watch;
@@ -158,8 +159,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       const body = request.requestCodec.encode(request.input);
       if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
       // The token is fetched now, because it may depend on the caller's async context.
-      const headers = this.#headers({ "content-type": request.requestCodec.mediaType ?? "application/octet-stream" });
-      if (request.key !== undefined) headers.set("idempotency-key", request.key);
+      const headers = this.#callHeaders(request.requestCodec.mediaType ?? "application/octet-stream", request.key);
       // A copy, because the call may wait in a queue while the codec reuses its buffer.
       return { request, body: new Uint8Array(body), headers, signal, timeoutMs };
     }, invalidRequest);
@@ -201,12 +201,30 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     return Math.min(maxMs, clock.now() - startedAt);
   }
 
-  #headers(extra: Readonly<Record<string, string>>): Headers {
-    const headers = new Headers(extra);
-    const { token } = this.#options;
-    if (token !== undefined) headers.set("authorization", bearer(typeof token === "function" ? token() : token));
-    return headers;
+  /** Consecutive calls mostly have the same headers, so those are built and checked only once. */
+  #callHeaders(mediaType: string, key: string | undefined): CallHeaders {
+    const token = this.#token();
+    let last = this.#lastHeaders;
+    if (last === undefined || last.token !== token || last.headers["content-type"] !== mediaType) {
+      last = this.#lastHeaders = { token, headers: checked({ "content-type": mediaType, ...authorization(token) }) };
+    }
+    return key === undefined ? last.headers : checked({ ...last.headers, "idempotency-key": key });
   }
+
+  #token(): string | undefined {
+    const { token } = this.#options;
+    return typeof token === "function" ? token() : token;
+  }
+}
+
+function authorization(token: string | undefined): { authorization?: string } {
+  return token === undefined ? {} : { authorization: bearer(token) };
+}
+
+/** Throws if a value cannot be sent. */
+function checked(headers: CallHeaders): CallHeaders {
+  new Headers({ ...headers });
+  return headers;
 }
 
 async function* only<A>(event: A): AsyncIterable<A> {
