@@ -94,7 +94,7 @@
  *
  * @module
  */
-export * from "./core/root_exports.ts";
+export * from "./core/mod.ts";
 export { startHost } from "./effects/host/shell/start_host.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./effects/host/storage/storage.ts";
 export type {

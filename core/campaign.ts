@@ -18,7 +18,7 @@ import { type Handled, noEffects, persistThen } from "./handled.ts";
 import { isPromised } from "./lease.ts";
 import type { PeerMessage } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
-import { becomeCandidate, becomeFollower, becomePreCandidate, upgrade } from "./roles.ts";
+import { becomeCandidate, becomeFollower, becomePreCandidate } from "./roles.ts";
 import { durableEnd, requestPreVote, type WhyUnsupported, whyUnsupported } from "./vote.ts";
 
 /** How a campaign starts: with a pre-vote, with an election, or with an election requested by the leader. */
@@ -65,16 +65,12 @@ export function defaultCampaign(node: Node): CampaignKind {
  */
 export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
   return pipe(
-    checkEligible(upgrade(node), kind),
+    checkEligible(node, kind),
     E.map((eligible) => kind === "preVote" ? becomePreCandidate(eligible) : becomeCandidate(eligible)),
   );
 }
 
-/**
- * Whether `node` is a voter with no snapshot waiting to be written.
- *
- * @ignore
- */
+/** Whether `node` is a voter with no snapshot waiting to be written. */
 export function isPromotable(node: Node): boolean {
   return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);
 }

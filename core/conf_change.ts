@@ -72,11 +72,7 @@ export interface Changed {
   readonly fresh: readonly NodeId[];
 }
 
-/**
- * Whether the change leaves a joint configuration.
- *
- * @ignore
- */
+/** Whether the change leaves a joint configuration. */
 export function leavesJoint(change: ConfChange): boolean {
   return change.transition === "auto" && change.changes.length === 0;
 }
@@ -108,11 +104,7 @@ export function changeConfiguration(
   return simple(current, change.changes);
 }
 
-/**
- * Validates a stored configuration by rebuilding it from changes, and returns its canonical form.
- *
- * @ignore
- */
+/** Validates a stored configuration by rebuilding it from changes, and returns its canonical form. */
 export function restoreConfiguration(ids: ConfigurationIds): Either<ConfChangeError, Configuration> {
   if (![ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext].flat().every(isWhole)) {
     return E.left("InvalidId");

@@ -70,11 +70,7 @@ export function configuration(ids: ConfigurationIds): Configuration {
   };
 }
 
-/**
- * The position of `id` in `members`, or -1.
- *
- * @ignore
- */
+/** The position of `id` in `members`, or -1. */
 export function positionOf(configuration: Configuration, id: NodeId): number {
   return configuration.members.indexOf(id);
 }
@@ -115,11 +111,7 @@ export function isSingleton(configuration: ConfigurationIds): boolean {
   return configuration.voters.length === 1 && !isJoint(configuration);
 }
 
-/**
- * Whether two configurations are equal, ignoring the order of IDs.
- *
- * @ignore
- */
+/** Whether two configurations are equal, ignoring the order of IDs. */
 export function isEquivalent(a: ConfigurationIds, b: ConfigurationIds): boolean {
   return sameIds(a.voters, b.voters) && sameIds(a.votersOutgoing, b.votersOutgoing) &&
     sameIds(a.learners, b.learners) && sameIds(a.learnersNext, b.learnersNext) && a.autoLeave === b.autoLeave;

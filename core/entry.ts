@@ -6,29 +6,17 @@ import { O } from "./fp_ts.ts";
 /** A node's permanent ID: a positive integer that is never reused. */
 export type NodeId = number;
 
-/**
- * Converts an ID to an `Option`. As in etcd, 0 means none.
- *
- * @ignore
- */
+/** Converts an ID to an `Option`. As in etcd, 0 means none. */
 export function idOrNone(id: NodeId): Option<NodeId> {
   return id === 0 ? O.none : O.some(id);
 }
 
-/**
- * Whether two optional IDs are equal.
- *
- * @ignore
- */
+/** Whether two optional IDs are equal. */
 export function sameId(a: Option<NodeId>, b: Option<NodeId>): boolean {
   return a === b || (O.isSome(a) ? O.isSome(b) && a.value === b.value : O.isNone(b));
 }
 
-/**
- * Whether `n` is a non-negative safe integer, as terms and indexes must be.
- *
- * @ignore
- */
+/** Whether `n` is a non-negative safe integer, as terms and indexes must be. */
 export function isWhole(n: number): boolean {
   return Number.isSafeInteger(n) && n >= 0;
 }
@@ -121,11 +109,7 @@ export function entryAt(proposal: Proposal, index: number, term: number): Entry 
   return { index, term, type, data, size: size + 2 + varintSize(index) + varintSize(term) };
 }
 
-/**
- * An empty entry list.
- *
- * @ignore
- */
+/** An empty entry list. */
 export const NO_ENTRIES: readonly Entry[] = [];
 
 /**
@@ -137,22 +121,14 @@ export function isConfChange(entry: Proposal): boolean {
   return entry.type === "confChange" || entry.type === "confChangeV2";
 }
 
-/**
- * Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`.
- *
- * @ignore
- */
+/** Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`. */
 export function payloadSize(entries: readonly Proposal[]): number {
   let sum = 0;
   for (let i = 0; i < entries.length; i++) sum += entries[i].data.length;
   return sum;
 }
 
-/**
- * The number of bytes that `n` takes as a base-128 varint.
- *
- * @ignore
- */
+/** The number of bytes that `n` takes as a base-128 varint. */
 export function varintSize(n: number): number {
   if (n < 128) return 1;
   if (n < 16_384) return 2;

@@ -25,18 +25,10 @@ export interface Inflights {
   readonly back: Inflight | null;
 }
 
-/**
- * An empty window.
- *
- * @ignore
- */
+/** An empty window. */
 export const NO_INFLIGHTS: Inflights = { count: 0, bytes: 0, front: null, back: null };
 
-/**
- * Adds a message whose last entry is at `index`.
- *
- * @ignore
- */
+/** Adds a message whose last entry is at `index`. */
 export function addInflight(inflights: Inflights, index: number, bytes: number): Inflights {
   const { count, bytes: sum, front, back } = inflights;
   const inflight: Inflight = { index, bytes, next: front === null ? null : back };
@@ -45,11 +37,7 @@ export function addInflight(inflights: Inflights, index: number, bytes: number):
     : { count: count + 1, bytes: sum + bytes, front, back: inflight };
 }
 
-/**
- * Removes the messages whose last index is at most `to`.
- *
- * @ignore
- */
+/** Removes the messages whose last index is at most `to`. */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
   let { count, bytes, front, back } = inflights;
   if (front === null || front.index > to) return inflights;
@@ -65,11 +53,7 @@ export function freeInflights(inflights: Inflights, to: number): Inflights {
   return front === null ? NO_INFLIGHTS : { count, bytes, front, back };
 }
 
-/**
- * The index and bytes of every message, oldest first.
- *
- * @ignore
- */
+/** The index and bytes of every message, oldest first. */
 export function listInflights(inflights: Inflights): readonly (readonly [index: number, bytes: number])[] {
   const list: [number, number][] = [];
   for (let i = inflights.front; i !== null; i = i.next) list.push([i.index, i.bytes]);

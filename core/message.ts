@@ -312,6 +312,13 @@ export interface OwnStatus extends Tagged<"OwnStatus"> {
   readonly connected?: boolean;
   /** Why the current leader has replaced the previous one, if the host knows. It is only for recordings. */
   readonly moveReason?: string;
+  /**
+   * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
+   * connection, and a voter with the job that its leader lacks takes over after five healthy seconds. With
+   * `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to two seconds.
+   * Default: false.
+   */
+  readonly hasLongTimeout?: boolean;
 }
 
 /** Reports what the host knows about a peer. It holds until the next report. */
@@ -411,16 +418,7 @@ export interface MessageIgnored extends Tagged<"MessageIgnored"> {
 export type Fact =
   | TimeElapsed
   | PromiseInherited
-  // Later fields stay outside the interface, so that values of `Required<OwnStatus>` still compile.
-  | OwnStatus & {
-    /**
-     * Whether the election timeout is long so that hosts may block. A transfer then ends when its target closes its
-     * connection, and a voter with the job that its leader lacks takes over after five healthy seconds. With
-     * `leaseEndsOnDisconnect`, a node that has entries and no leader also asks for pre-votes every one to two seconds.
-     * Default: false.
-     */
-    readonly hasLongTimeout?: boolean;
-  }
+  | OwnStatus
   | PeerStatus
   | EntriesLost
   | EntriesRecovered

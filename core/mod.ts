@@ -123,23 +123,114 @@
  * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts` and `bytes.ts` are helpers. `fp_ts.ts`
  * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
  *
- * `etcd_quirks.ts` lets old recordings replay, and `root_exports.ts` lists the names for the root entry point. The
+ * `etcd_quirks.ts` lets old recordings replay, and `arguments/` checks options, also for the shells. The
  * directories `forming/`, `leadership/`, `disk/` and `marks/` are not part of `step`: they hold the pure decisions of a
  * running node about who is a member, who should lead, what a disk allows and whether its history has changed. `writes/`
  * decides about writes that wait or come too late, and `host/` holds the decisions of `startHost`.
  *
  * @module
  */
-export { campaign, type CampaignKind, isPromotable, type WhyBarred, type WhyNot } from "./campaign.ts";
-export * from "./conf_change.ts";
-export * from "./conf_change_bytes.ts";
-export * from "./configuration.ts";
-export * from "./entry.ts";
-export * from "./inflights.ts";
+export { campaign, type CampaignKind, type WhyBarred, type WhyNot } from "./campaign.ts";
+export {
+  type Change,
+  changeConfiguration,
+  type Changed,
+  type ChangeType,
+  type ConfChange,
+  type ConfChangeError,
+  NO_CHANGE,
+  type Transition,
+} from "./conf_change.ts";
+export { decodeConfChange, proposeConfChange, type UnreadableConfChange } from "./conf_change_bytes.ts";
+export { type Configuration, type ConfigurationIds, ofVoters } from "./configuration.ts";
+export {
+  type Bytes,
+  type Entry,
+  type EntryId,
+  type EntryType,
+  isConfChange,
+  type NodeId,
+  type Proposal,
+  proposal,
+} from "./entry.ts";
+export type { Inflight, Inflights } from "./inflights.ts";
 export { leaseMs } from "./lease.ts";
-export * from "./log.ts";
-export * from "./message.ts";
-export * from "./node.ts";
+export { Log } from "./log.ts";
+export type {
+  Append,
+  AppendResponse,
+  Applied,
+  ApplyConfChange,
+  Beat,
+  Campaign,
+  CheckQuorum,
+  ClusterFound,
+  CommitNotice,
+  Compact,
+  EntriesLost,
+  EntriesRecovered,
+  Fact,
+  ForgetLeader,
+  ForwardedPropose,
+  ForwardedReadIndex,
+  ForwardedTransferLeader,
+  Header,
+  Heartbeat,
+  HeartbeatResponse,
+  HostMessage,
+  IgnoreReason,
+  InstallSnapshot,
+  LeaseRead,
+  Message,
+  MessageIgnored,
+  MessageType,
+  OwnStatus,
+  PeerMessage,
+  PeerStatus,
+  Persisted,
+  PromiseInherited,
+  Propose,
+  ReadIndex,
+  ReadIndexResponse,
+  RequestPreVote,
+  RequestPreVoteResponse,
+  RequestVote,
+  RequestVoteResponse,
+  Resign,
+  SnapshotAvailable,
+  SnapshotStatus,
+  SnapshotUnavailable,
+  Tagged,
+  TermAnnounced,
+  Tick,
+  Ticket,
+  TimeElapsed,
+  TimeoutNow,
+  TransferLeader,
+  Unreachable,
+  WitnessedRead,
+} from "./message.ts";
+export type {
+  Candidate,
+  Common,
+  ElectionState,
+  Follower,
+  Leader,
+  Leadership,
+  Lease,
+  Node,
+  PendingRead,
+  PreCandidate,
+  ReadAck,
+  ReadRequest,
+  Reads,
+  Succession,
+  Successor,
+  Transfer,
+  Vote,
+  Votes,
+  WhyTransfer,
+} from "./node.ts";
 export {
   DEFAULT_OPTIONS,
   NODE_OPTIONS,
@@ -148,14 +239,33 @@ export {
   type OptionsError,
   type ReadOnlyOption,
 } from "./options.ts";
-export * from "./outbox.ts";
-export * from "./progress.ts";
-export * from "./quorum.ts";
-export * from "./snapshot.ts";
-export * from "./start.ts";
-export * from "./step.ts";
+export type {
+  Appended,
+  Apply,
+  Effect,
+  Fault,
+  FaultReason,
+  ForwardedReadReady,
+  HardState,
+  Outbox,
+  Persist,
+  ReadReady,
+  Refused,
+  RefusedReason,
+  Rejected,
+  RejectReason,
+  RestoreSnapshot,
+  RoleChanged,
+  RoleChangeReason,
+  RoleName,
+  Send,
+  SnapshotWanted,
+} from "./outbox.ts";
+export type { Peer, Probe, Progress, Replicate, SnapshotProgress } from "./progress.ts";
+export type { Snapshot } from "./snapshot.ts";
+export { bootstrap, type Durable, type Settings, start, type StartError } from "./start.ts";
+export { type Step, step } from "./step.ts";
 export {
-  checkVote,
   grantVote,
   tally,
   type WhyIgnored,

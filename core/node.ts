@@ -3,7 +3,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Configuration } from "./configuration.ts";
 import type { EntryId, NodeId } from "./entry.ts";
 import type { Log } from "./log.ts";
-import type { Fact, ForwardedReadIndex, PeerStatus, ReadIndex, Ticket } from "./message.ts";
+import type { ForwardedReadIndex, OwnStatus, PeerStatus, ReadIndex, Ticket } from "./message.ts";
 import type { Options } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -47,7 +47,7 @@ export interface Common {
 /** The host's reports, and the node's obligations in elections. None of it is persisted. */
 export interface ElectionState {
   /** The host's last report about itself. */
-  readonly status: Omit<Extract<Fact, { type: "OwnStatus" }>, "moveReason" | "type">;
+  readonly status: Omit<OwnStatus, "moveReason" | "type">;
   /** The host's last report about each peer. */
   readonly peers: readonly Omit<PeerStatus, "type">[];
   /** The end of the log before a repair, until the durable log is as up to date again. */

@@ -225,9 +225,5 @@ export type Effect =
  */
 export type Outbox = readonly Effect[];
 
-/**
- * An empty outbox.
- *
- * @ignore
- */
+/** An empty outbox. */
 export const NO_EFFECTS: Outbox = [];

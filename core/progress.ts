@@ -51,20 +51,12 @@ export interface SnapshotProgress extends Peer {
 /** A leader's replication progress for one peer. */
 export type Progress = Probe | Replicate | SnapshotProgress;
 
-/**
- * A peer's initial progress under a new leader.
- *
- * @ignore
- */
+/** A peer's initial progress under a new leader. */
 export function unknownProgress(next: number): Probe {
   return { state: "probe", match: 0, next, sentCommit: 0, recentActive: false, paused: false };
 }
 
-/**
- * The leader's own progress when its term begins.
- *
- * @ignore
- */
+/** The leader's own progress when its term begins. */
 export function ownProgress(match: number): Replicate {
   return {
     state: "replicate",
@@ -77,20 +69,12 @@ export function ownProgress(match: number): Replicate {
   };
 }
 
-/**
- * A new member's progress. It starts as active so that the next quorum check does not fail because of it.
- *
- * @ignore
- */
+/** A new member's progress. It starts as active so that the next quorum check does not fail because of it. */
 export function newMemberProgress(lastIndex: number): Probe {
   return { ...unknownProgress(Math.max(lastIndex, 1)), recentActive: true };
 }
 
-/**
- * Returns to probing, from after the match index or the pending snapshot.
- *
- * @ignore
- */
+/** Returns to probing, from after the match index or the pending snapshot. */
 export function becomeProbe(progress: Progress): Probe {
   const { match, recentActive } = progress;
   const next = progress.state === "snapshot" ? Math.max(match, progress.pendingSnapshot) + 1 : match + 1;
@@ -98,48 +82,28 @@ export function becomeProbe(progress: Progress): Probe {
   return { state: "probe", match, next, sentCommit, recentActive, paused: false };
 }
 
-/**
- * Records that a snapshot at `index` was sent.
- *
- * @ignore
- */
+/** Records that a snapshot at `index` was sent. */
 export function becomeSnapshot(progress: Progress, index: number): SnapshotProgress {
   const { match, recentActive } = progress;
   return { state: "snapshot", match, next: index + 1, sentCommit: index, recentActive, pendingSnapshot: index };
 }
 
-/**
- * Whether the window of unacknowledged messages is full.
- *
- * @ignore
- */
+/** Whether the window of unacknowledged messages is full. */
 export function isFull(inflights: Inflights, options: Options): boolean {
   return inflights.count >= options.maxInflightMsgs || inflights.bytes >= options.maxInflightBytes;
 }
 
-/**
- * Whether sending `commit` could advance the peer's commit index.
- *
- * @ignore
- */
+/** Whether sending `commit` could advance the peer's commit index. */
 export function canBumpCommit(progress: Progress, commit: number): boolean {
   return commit > progress.sentCommit && progress.sentCommit < progress.next - 1;
 }
 
-/**
- * Whether an acknowledgement of `index` advances the match index or ends probing.
- *
- * @ignore
- */
+/** Whether an acknowledgement of `index` advances the match index or ends probing. */
 export function advances(progress: Progress, index: number): boolean {
   return index > progress.match || (index === progress.match && progress.state === "probe");
 }
 
-/**
- * Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index.
- *
- * @ignore
- */
+/** Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index. */
 export function acknowledged(progress: Progress, index: number, first: number): Progress {
   const { next, sentCommit } = progress;
   switch (progress.state) {
@@ -158,11 +122,7 @@ export function acknowledged(progress: Progress, index: number, first: number): 
   }
 }
 
-/**
- * Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection.
- *
- * @ignore
- */
+/** Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection. */
 export function rejected(progress: Progress, index: number, hint: number): Progress {
   const { match, next } = progress;
   if (progress.state === "replicate") return index <= match ? progress : becomeProbe(progress);
@@ -174,11 +134,7 @@ export function rejected(progress: Progress, index: number, hint: number): Progr
     : { ...progress, next: lowered, sentCommit };
 }
 
-/**
- * Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`.
- *
- * @ignore
- */
+/** Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`. */
 export function sentAppend(
   progress: Probe | Replicate,
   count: number,
@@ -202,38 +158,22 @@ export function sentAppend(
   };
 }
 
-/**
- * Records the commit index last sent to the peer.
- *
- * @ignore
- */
+/** Records the commit index last sent to the peer. */
 export function sentCommit(progress: Progress, commit: number): Progress {
   return progress.sentCommit === commit ? progress : { ...progress, sentCommit: commit };
 }
 
-/**
- * Marks the peer as recently active.
- *
- * @ignore
- */
+/** Marks the peer as recently active. */
 export function active(progress: Progress): Progress {
   return progress.recentActive ? progress : { ...progress, recentActive: true };
 }
 
-/**
- * Clears `recentActive` for the next quorum check.
- *
- * @ignore
- */
+/** Clears `recentActive` for the next quorum check. */
 export function inactive(progress: Progress): Progress {
   return progress.recentActive ? { ...progress, recentActive: false } : progress;
 }
 
-/**
- * Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost.
- *
- * @ignore
- */
+/** Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost. */
 export function resumed(progress: Progress): Progress {
   const live = active(progress);
   return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;

@@ -24,8 +24,6 @@ export interface Reached {
  *
  * @param reached Each member's progress, in the order of `configuration.members`.
  * @param min The result if a majority has acknowledged nothing above it.
- *
- * @ignore
  */
 export function quorumMatch(configuration: Configuration, reached: readonly Reached[], min = 0): number {
   const incoming = majorityMatch(configuration.incoming, reached, min);
@@ -38,8 +36,6 @@ export function quorumMatch(configuration: Configuration, reached: readonly Reac
  * The outcome of the votes so far. An empty voter set counts as won.
  *
  * @param votes The vote of the member at each position; `undefined` where it has not voted.
- *
- * @ignore
  */
 export function voteResult(
   configuration: Configuration,

@@ -37,13 +37,6 @@ export const NO_FACTS: ElectionState = {
   timeoutNow: O.none,
 };
 
-/** Completes a node that was written for a release before 0.3.0, which had no state for the optional election rules. */
-export function upgrade(node: Node): Node {
-  if (node.election === undefined) return upgrade({ ...node, election: NO_FACTS });
-  if (node.role !== "leader" || node.own.lease !== undefined) return node;
-  return { ...node, own: { ...node.own, lease: NO_LEASE, succession: NO_SUCCESSION } };
-}
-
 /** Follows `lead` in `term` and resets the election timer. A new term clears the vote (§5.1). */
 export function becomeFollower(node: Node, term: number, lead: Option<NodeId>): Follower {
   const vote = term === node.term ? node.vote : O.none;

@@ -14,7 +14,6 @@ import type { Node } from "./node.ts";
 import type { Outbox } from "./outbox.ts";
 import { stepLeaseRead, stepWitnessedRead } from "./read_index.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
-import { upgrade } from "./roles.ts";
 import { stepResign } from "./succession.ts";
 import { adoptTerm, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
@@ -41,8 +40,7 @@ export type Step = readonly [node: Node, outbox: Outbox];
  *
  * @category Reducer
  */
-export function step(before: Node, message: Message): Step {
-  const node = upgrade(before);
+export function step(node: Node, message: Message): Step {
   return deriveEffects(node, message, dispatch(node, message));
 }
 

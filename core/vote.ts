@@ -15,7 +15,6 @@ import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { Node, PreCandidate, Votes } from "./node.ts";
 import type { Effect } from "./outbox.ts";
 import { type VoteResult, voteResult } from "./quorum.ts";
-import { upgrade } from "./roles.ts";
 import { send } from "./send.ts";
 import { adoptTerm } from "./term.ts";
 
@@ -94,7 +93,7 @@ function yieldToRival(node: Node, request: RequestPreVote): Node {
 export function whyNoVote(node: Node, request: RequestVote | RequestPreVote): Option<WhyNoVote> {
   if (request.term !== 0 && request.term < node.term) return O.some({ type: "StaleTerm", term: node.term });
   return pipe(
-    consider(upgrade(node), request),
+    consider(node, request),
     E.chainW((voter: Node) => checkVote(voter, request)),
     E.match((why: WhyNoVote): Option<WhyNoVote> => O.some(why), () => O.none),
   );

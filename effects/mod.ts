@@ -75,29 +75,67 @@ export * from "./runtime/replicate/mod.ts";
 
 // Nodes and their configuration.
 export { StartFailure, type WhyNotStarted } from "./runtime/node/contract/failures.ts";
-export {
-  COMPACTION_LIMITS,
-  type CompactionLimits,
-  type LeaseOptions,
-  type Meters,
-  type NodeSettings,
-  type Recorder,
+export type {
+  CompactionLimits,
+  LeaseOptions,
+  Meters,
+  NodeSettings,
+  Recorder,
 } from "./runtime/node/contract/settings.ts";
 export type { JobStatus } from "./runtime/node/contract/job_status.ts";
 export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
 export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
-export * from "./machine/state_machine.ts";
+export {
+  type Batch,
+  type Codec,
+  type CommandMerging,
+  type Durability,
+  type QueriedAt,
+  type Restored,
+  StateCorruption,
+  type StateMachine,
+  type SystemRecord,
+  type WatchHooks,
+} from "./machine/state_machine.ts";
 export { stateMachineOf } from "./machine/adapter/state_machine_of.ts";
 export { readHistory } from "./runtime/history/read_history.ts";
 export type { NodeHistory } from "./runtime/history/node_history.ts";
 export { jsonCodec } from "./machine/json_codec.ts";
-export * from "./runtime/node/contract/raft_node.ts";
+export type {
+  AppliedCommand,
+  ClientAddresses,
+  DiskStatus,
+  IntegrityStatus,
+  LeaderInfo,
+  MemberChanges,
+  MemberStatus,
+  MissedCommands,
+  NodeEvent,
+  ProposalRejected,
+  ProposalTimeout,
+  ProposalUnknown,
+  ProposeError,
+  RaftNode,
+  ReadError,
+  ReadOptions,
+  RequestOptions,
+  Session,
+  StalledComponent,
+  Status,
+  StopReason,
+  TimePassed,
+  WatchedSnapshot,
+  WatchEpoch,
+  WatchEvent,
+  WatchOptions,
+  WhyRejected,
+} from "./runtime/node/contract/raft_node.ts";
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";
 export * from "./base/logging/mod.ts";
-export { SESSION_LIMITS, type SessionLimits } from "./runtime/session/sessions.ts";
+export type { SessionLimits } from "./runtime/session/sessions.ts";
 
 // Clients.
 export {
@@ -129,23 +167,27 @@ export {
 } from "./base/disk/memory_disk.ts";
 
 // Replaceable components.
-export type { Journal, JournalParts } from "./runtime/diagnosis/journal.ts";
-export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/observation.ts";
+export type { Journal } from "./runtime/diagnosis/journal.ts";
 export { type Cancel, type Clock, systemClock } from "./base/clock/clock.ts";
 export { type Random, systemRandom } from "./base/random/random.ts";
 export { type Disk, DiskError, type DiskFile, type DiskSpace } from "./base/disk/disk.ts";
-export * from "./runtime/storage/storage.ts";
+export {
+  type Address,
+  type FormerLog,
+  type Found,
+  type Identity,
+  type Incarnation,
+  type OpenStorage,
+  type RepairOptions,
+  type SnapshotFile,
+  type SnapshotReceiver,
+  type SnapshotWriter,
+  type Storage,
+  type StorageError,
+  StorageFailure,
+} from "./runtime/storage/storage.ts";
 export type { NodeTracer, ProposalTrace } from "./runtime/telemetry/trace.ts";
 
 // Errors.
 export { type Place, Problem } from "./base/problem.ts";
 export { BadInput } from "./base/input/bad_input.ts";
-
-// Conformance checks against recordings of etcd-io/raft.
-export { Judge, judgeFile, type JudgeFileOptions } from "./replay/etcd/judge_file.ts";
-export type { StepFunction } from "./replay/etcd/tracked_node.ts";
-export type { Disagreement, Report, Summary, Tally } from "./replay/etcd/report.ts";
-export type { Difference } from "./replay/etcd/difference.ts";
-export type { RuleName } from "./replay/etcd/exclusions.ts";
-export type { RunKind } from "./replay/etcd/recorded.ts";
-export type { ReadCount } from "./base/input/read_count.ts";

@@ -28,7 +28,7 @@ export type { ServerCertificate } from "../runtime/http/server_certificate.ts";
 export type * from "./machine/command.ts";
 export { type MemoryStore, memoryStore, type MemoryStoreOptions } from "./store/memory_store.ts";
 export type * from "./machine/query.ts";
-export type * from "./store/pair.ts";
+export type { ColumnFamily, Pair, Pairs, StoredFamily } from "./store/pair.ts";
 export { kvStateMachine } from "./machine/kv_state_machine.ts";
 export { type KvStore, StoreFailure, type ValueLengths } from "./store/store.ts";
 export { type SqliteStore, sqliteStore, type SqliteStoreOptions } from "./store/sqlite_store.ts";

@@ -24,7 +24,8 @@ export { explainLeadership, explainTerm } from "./explain/leadership.ts";
 export { sequenceDiagram } from "./explain/mermaid.ts";
 export { explainStep } from "./explain/step.ts";
 export { runOf } from "./recording/run.ts";
-export { buildTimeline, type TimelineSource } from "./timeline/build_timeline.ts";
+export type { NodeRecording } from "./open/read_recordings.ts";
+export { buildTimeline } from "./timeline/build_timeline.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";
 
 // The types that those signatures need.

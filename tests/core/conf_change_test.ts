@@ -3,6 +3,9 @@ import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
+import { leavesJoint, restoreConfiguration } from "../../core/conf_change.ts";
+import { configuration, isJoint, NO_MEMBERS } from "../../core/configuration.ts";
+import { NO_BYTES } from "../../core/entry.ts";
 import {
   type Change,
   changeConfiguration,
@@ -10,15 +13,9 @@ import {
   type ConfChange,
   type ConfChangeError,
   type Configuration,
-  configuration,
   type ConfigurationIds,
-  isJoint,
-  leavesJoint,
-  NO_BYTES,
-  NO_MEMBERS,
   type NodeId,
   ofVoters,
-  restoreConfiguration,
   type Transition,
 } from "../../core/mod.ts";
 import { right } from "../support/either.ts";

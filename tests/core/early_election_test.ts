@@ -2,10 +2,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
+import { NO_BYTES } from "../../core/entry.ts";
 import {
   leaseMs,
   type Message,
-  NO_BYTES,
   NODE_OPTIONS,
   type NodeId,
   type Options,

@@ -2,12 +2,12 @@
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
+import { NO_BYTES } from "../../core/entry.ts";
 import {
   campaign,
   type EntryId,
   leaseMs,
   type Message,
-  NO_BYTES,
   type Node,
   NODE_OPTIONS,
   type Options,
@@ -327,24 +327,6 @@ describe("A CommitNotice", () => {
 
   it("is not sent by a voter without a membership change", () => {
     assertEquals(step(behind(), request(undefined, true))[1].map(({ type }) => type), ["Persist", "RoleChanged"]);
-  });
-});
-
-describe("A node with only the fields of 0.2.0", () => {
-  it("is stepped like a current one, in every role", () => {
-    const cluster = createCluster(3).elect(1);
-    for (const node of [cluster.node(1), cluster.node(2), after(cluster.node(2), { type: "Campaign" })]) {
-      const old: Node = { ...node, own: node.role === "leader" ? { ...node.own } : node.own } as Node;
-      Reflect.deleteProperty(old, "election");
-      if (old.role === "leader") ["lease", "succession"].forEach((name) => Reflect.deleteProperty(old.own, name));
-      for (const message of [...ticks(1), elapsed(100), request(), READ]) {
-        assertEquals(step(old, message), step(node, message));
-      }
-      assertEquals([campaign(old, "election"), whyNoVote(old, request())], [
-        campaign(node, "election"),
-        whyNoVote(node, request()),
-      ]);
-    }
   });
 });
 

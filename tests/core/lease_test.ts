@@ -2,8 +2,9 @@ import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../core/configuration.ts";
+import { NO_BYTES } from "../../core/entry.ts";
 import { ageLease, forgetWaivedRounds, grantLease, isPromised, leaseMs } from "../../core/lease.ts";
-import { Log, type Message, NO_BYTES, type Node, step } from "../../core/mod.ts";
+import { Log, type Message, type Node, step } from "../../core/mod.ts";
 import { NO_LEASE } from "../../core/roles.ts";
 import { entry, follower, leader, peer } from "./nodes.ts";
 

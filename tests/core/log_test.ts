@@ -3,17 +3,9 @@ import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
-import {
-  DEFAULT_OPTIONS,
-  type Entry,
-  entryAt,
-  type EntryId,
-  Log,
-  NO_MEMBERS,
-  ORIGIN,
-  proposal,
-  start,
-} from "../../core/mod.ts";
+import { NO_MEMBERS } from "../../core/configuration.ts";
+import { entryAt, ORIGIN } from "../../core/entry.ts";
+import { DEFAULT_OPTIONS, type Entry, type EntryId, Log, proposal, start } from "../../core/mod.ts";
 import { times } from "../support/times.ts";
 import { deepFreeze } from "./properties/freeze.ts";
 import { LANDING } from "../support/tiers.ts";

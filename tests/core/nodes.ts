@@ -1,7 +1,8 @@
 // Node states for table tests. Each is node 2 of three voters in term 2, with one applied entry of term 1.
 import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../core/configuration.ts";
-import { type Entry, Log, type Message, NO_BYTES, NODE_OPTIONS, type Options, proposal, step } from "../../core/mod.ts";
+import { NO_BYTES } from "../../core/entry.ts";
+import { type Entry, Log, type Message, NODE_OPTIONS, type Options, proposal, step } from "../../core/mod.ts";
 import type {
   Candidate,
   Common,

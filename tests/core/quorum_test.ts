@@ -2,16 +2,9 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
-import {
-  type Configuration,
-  configuration,
-  majority,
-  NO_MEMBERS,
-  type NodeId,
-  ofVoters,
-  quorumMatch,
-  voteResult,
-} from "../../core/mod.ts";
+import { configuration, NO_MEMBERS } from "../../core/configuration.ts";
+import { type Configuration, type NodeId, ofVoters } from "../../core/mod.ts";
+import { majority, quorumMatch, voteResult } from "../../core/quorum.ts";
 import { times } from "../support/times.ts";
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });

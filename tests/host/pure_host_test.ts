@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { DEFAULT_OPTIONS, NO_MEMBERS, type Outbox } from "../../core/mod.ts";
+import { NO_MEMBERS } from "../../core/configuration.ts";
+import { DEFAULT_OPTIONS, type Outbox } from "../../core/mod.ts";
 import {
   bootHost,
   drainHost,

@@ -1,5 +1,5 @@
 /** Publishes the package to a loopback registry and uses it through `jsr:` imports from an empty directory. */
-import { assert, assertEquals, assertGreater, assertLess, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -121,13 +121,6 @@ describe("the package from JSR", LANDING, () => {
     assertGreater(imports.length, 20);
     await Deno.writeTextFile(`${project}/reference/all_test.js`, imports.join("\n"));
     await run(["test", "--no-check", "reference/all_test.js"]);
-  });
-
-  it("exports the reducer's internals from the root, but lists them only under /core", async () => {
-    const { ".": root, "./core": core } = reference.names;
-    assertLess(core.filter((name) => root.includes(name)).length, 15);
-    const listed = new Set((await Deno.readTextFile(new URL("core/root_exports.ts", ROOT))).match(/\w+(?=,| \})/g));
-    assertEquals(core.filter((name) => !listed.has(name)), [], "Add these names to core/root_exports.ts.");
   });
 
   for (const [i, { place, kind }] of examples.entries()) {

@@ -1,15 +1,14 @@
 // Entries, proposals, and the other parts that messages and records are made of.
 import { assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
+import { entryAt, ORIGIN } from "../../core/entry.ts";
 import {
   type ConfChange,
   type ConfigurationIds,
   type Entry,
-  entryAt,
   type EntryId,
   type EntryType,
   type HardState,
-  ORIGIN,
   type Proposal,
   proposal,
   type Snapshot,

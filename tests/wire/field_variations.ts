@@ -1,7 +1,8 @@
 // Derives messages from the message table that differ from each other in one field. A new message, field or flag is
 // varied as soon as the table lists it, and a new kind of field fails to compile until it has values here.
 import * as O from "fp-ts/lib/Option.js";
-import { type Entry, entryAt, type EntryId, type Message, proposal } from "../../core/mod.ts";
+import { entryAt } from "../../core/entry.ts";
+import { type Entry, type EntryId, type Message, proposal } from "../../core/mod.ts";
 import type { Proposal } from "../../core/entry.ts";
 import type { MessageType } from "../../core/message.ts";
 import {

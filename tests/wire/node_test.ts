@@ -1,9 +1,9 @@
 // Encoding of the reducer state.
 import { assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
+import { entryAt } from "../../core/entry.ts";
 import {
   DEFAULT_OPTIONS,
-  entryAt,
   Log,
   type Message,
   type Node,

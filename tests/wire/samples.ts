@@ -1,25 +1,21 @@
 // Fixed samples for the golden files. The types ensure that every variant has one.
 import * as O from "fp-ts/lib/Option.js";
+import { configuration } from "../../core/configuration.ts";
+import { EMPTY_PROPOSAL, entryAt, NO_BYTES, ORIGIN } from "../../core/entry.ts";
+import { addInflight, NO_INFLIGHTS } from "../../core/inflights.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../core/roles.ts";
 import {
-  addInflight,
   type ConfChange,
-  configuration,
   type ConfigurationIds,
   DEFAULT_OPTIONS,
   type Effect,
-  EMPTY_PROPOSAL,
   type Entry,
-  entryAt,
   type FaultReason,
   type HardState,
   Log,
   type Message,
   type MessageType,
-  NO_BYTES,
-  NO_INFLIGHTS,
   type Node,
-  ORIGIN,
   proposal,
   proposeConfChange,
   type RefusedReason,

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertNotStrictEquals, assertStrictEquals, a
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { varintSize } from "../../core/mod.ts";
+import { varintSize } from "../../core/entry.ts";
 import {
   decode,
   encode,

@@ -33,11 +33,7 @@ export const silentLogger: Logger = { log: () => {} };
  */
 export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 
-/**
- * Whether `level` is at least as severe as `min`.
- *
- * @ignore
- */
+/** Whether `level` is at least as severe as `min`. */
 export function isLogged(level: LogLevel, min: LogLevel): boolean {
   return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(min);
 }

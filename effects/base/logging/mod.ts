@@ -1,4 +1,3 @@
-// The public loggers. Without one, the library prints errors to standard error.
-export * from "./logger.ts";
-export { limitRepeats, type RepeatOptions } from "./repeats.ts";
+// The public loggers. Without one, the library prints warnings and errors to standard error.
+export { type LogFields, type Logger, type LogLevel, silentLogger } from "./logger.ts";
 export { jsonLogger, textLogger, type TextOptions, type WriteLine, type WriterOptions } from "./writers.ts";

@@ -6,12 +6,12 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { isLearner } from "../../../core/configuration.ts";
 import { proposal } from "../../../core/entry.ts";
+import { listInflights } from "../../../core/inflights.ts";
 import {
   type Entry,
-  isLearner,
   type Leader,
-  listInflights,
   Log,
   type Node,
   type Outbox,

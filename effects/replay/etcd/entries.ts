@@ -1,19 +1,18 @@
 // Converts entries, snapshots and configurations to and from their recorded form.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes } from "../../../core/entry.ts";
+import { NO_BYTES, varintSize } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import {
   type ConfChange,
   type ConfigurationIds,
   type Entry,
   type EntryType,
-  NO_BYTES,
-  NO_MEMBERS,
   type NodeId,
   type Proposal,
   type Snapshot,
-  varintSize,
 } from "../../../core/mod.ts";
 import type { HardState } from "../../../core/outbox.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";

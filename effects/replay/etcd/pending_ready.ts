@@ -1,10 +1,10 @@
 // Accumulates a node's `Persist` and `Apply` effects between two recorded `Ready`s.
 import * as O from "fp-ts/lib/Option.js";
+import { idOrNone } from "../../../core/entry.ts";
 import {
   type Apply,
   type Entry,
   type HardState,
-  idOrNone,
   type Node,
   type Outbox,
   type Persist,

@@ -4,7 +4,8 @@
 // keyframe. A recorded election timeout becomes the next tick's random number. Line numbers serve as timestamps.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, type Message, NO_BYTES, type Node, type NodeId, step } from "../../../core/mod.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { type EntryId, type Message, type Node, type NodeId, step } from "../../../core/mod.ts";
 import { Disagreement, type Place, type PlacedRecord, RecordingError } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";

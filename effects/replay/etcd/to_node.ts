@@ -2,17 +2,16 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { configuration } from "../../../core/configuration.ts";
 import { idOrNone } from "../../../core/entry.ts";
 import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
+import { addInflight, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import {
-  addInflight,
   type Common,
   type Configuration,
-  configuration,
   type Inflights,
   type Leader,
   Log,
-  NO_INFLIGHTS,
   type Node,
   type NodeId,
   type Options,

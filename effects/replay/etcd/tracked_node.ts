@@ -3,15 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { draft } from "../../../core/draft.ts";
-import {
-  type Effect,
-  type Message,
-  NO_EFFECTS,
-  type Node,
-  type Outbox,
-  type Step,
-  step as coreStep,
-} from "../../../core/mod.ts";
+import { type Effect, type Message, type Node, type Outbox, type Step, step as coreStep } from "../../../core/mod.ts";
+import { NO_EFFECTS } from "../../../core/outbox.ts";
 import { isInstance } from "../../base/realm.ts";
 import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";

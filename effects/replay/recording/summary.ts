@@ -50,7 +50,7 @@ export interface RunSummary {
   readonly faults: Map<string, number>;
 }
 
-/** @ignore Returns a summary with all counts at zero. */
+/** Returns a summary with all counts at zero. */
 export function emptySummary(): RunSummary {
   return {
     nodes: new Set(),
@@ -124,7 +124,7 @@ export function countStep(summary: RunSummary, before: Node, message: Message, a
   }
 }
 
-/** @ignore Adds `part` to `total`. */
+/** Adds `part` to `total`. */
 export function addSummary(total: RunSummary, part: RunSummary): void {
   for (const id of part.nodes) total.nodes.add(id);
   total.firstTerm = Math.min(total.firstTerm, part.firstTerm);
@@ -133,7 +133,7 @@ export function addSummary(total: RunSummary, part: RunSummary): void {
   for (const name of TALLIES) for (const [reason, n] of part[name]) count(total[name], reason, n);
 }
 
-/** @ignore Converts a summary to JSON. */
+/** Converts a summary to JSON. */
 export function summaryToJson(summary: RunSummary): unknown {
   const { nodes, campaigns, faults, firstTerm, followings, ...counts } = summary;
   return {

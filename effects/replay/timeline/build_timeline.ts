@@ -23,8 +23,6 @@ import { assembleTimeline } from "./packed_timeline.ts";
 /** The default number of steps between stored states of a node. */
 export const KEEP_EVERY = 256;
 
-export type { NodeRecording as TimelineSource } from "../open/read_recordings.ts";
-
 /** Replays `sources` and merges them into a timeline. Returns the first error as a `Left`. */
 export function buildTimeline(
   sources: readonly NodeRecording[],

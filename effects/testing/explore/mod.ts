@@ -9,7 +9,7 @@
  * @module
  */
 export { assertExplored, type Demands, ExplorationFailure, explore } from "./explore.ts";
-export type { Bounds, Budget, Limits } from "./bounds.ts";
+export type { Bounds, Budget, BUDGETS, Limits } from "./bounds.ts";
 export type {
   Counterexample,
   Exploration,

@@ -1,14 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  atLeast,
-  isLogged,
-  jsonLogger,
-  LOG_LEVELS,
-  type Logger,
-  silentLogger,
-  textLogger,
-  withFields,
-} from "../../../effects/base/logging/mod.ts";
+import { atLeast, isLogged, LOG_LEVELS, withFields } from "../../../effects/base/logging/logger.ts";
+import { jsonLogger, type Logger, silentLogger, textLogger } from "../../../effects/base/logging/mod.ts";
 
 function lines(make: (write: (line: string) => void) => Logger, log: (logger: Logger) => void): readonly string[] {
   const written: string[] = [];

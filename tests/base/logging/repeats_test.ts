@@ -1,7 +1,6 @@
 import { assertEquals } from "@std/assert";
 import type { LogFields, Logger } from "../../../effects/base/logging/mod.ts";
-import { limitRepeats } from "../../../effects/base/logging/mod.ts";
-import { limitRecentRepeats } from "../../../effects/base/logging/repeats.ts";
+import { limitRecentRepeats, limitRepeats } from "../../../effects/base/logging/repeats.ts";
 
 class Kept implements Logger {
   readonly events: [message: string, fields: LogFields | undefined][] = [];

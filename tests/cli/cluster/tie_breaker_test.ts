@@ -1,7 +1,8 @@
 import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
-import { certificateName, memoryStorage, replicate, silentLogger } from "../../../effects/mod.ts";
+import { memoryStorage, replicate, silentLogger } from "../../../effects/mod.ts";
+import { certificateName } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { makeAuthority, makeCertificate } from "../../runtime/transport/certificates.ts";

@@ -2,11 +2,11 @@ import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
+import { NO_BYTES } from "../../../core/entry.ts";
 import {
   type ChangeType,
   type ConfChange,
   decodeConfChange,
-  NO_BYTES,
   type NodeId,
   proposal,
   proposeConfChange,

@@ -1,6 +1,7 @@
 // Counts notable events, to verify that the random schedules exercise the behavior that they claim to check.
 import * as O from "fp-ts/lib/Option.js";
-import { isConfChange, isJoint } from "../../../core/mod.ts";
+import { isJoint } from "../../../core/configuration.ts";
+import { isConfChange } from "../../../core/mod.ts";
 import { type Check, violated } from "./check.ts";
 
 export type Event =

@@ -1,14 +1,14 @@
 // A host with a state digest and the disk behavior that a `Setup` selects.
 import * as O from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { ORIGIN } from "../../../core/entry.ts";
 import {
   type EntryId,
   type HardState,
   Log,
   type Message,
-  NO_MEMBERS,
   ofVoters,
   options as completeOptions,
-  ORIGIN,
   type Outbox,
 } from "../../../core/mod.ts";
 import { EMPTY_DISK, idsOf, type Machine, machineOf, makeSnapshot } from "../../../effects/host/pure_host.ts";

@@ -2,7 +2,8 @@
 // behaves like etcd-io/raft.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { type ConfChange, NO_BYTES } from "../../../core/mod.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { type ConfChange } from "../../../core/mod.ts";
 import { readsAreLinearizable } from "../../../effects/testing/invariants/mod.ts";
 import { maskOf, Scenario, violationOf } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";

@@ -2,7 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
-import { entryAt, type Message, type Node, type Outbox, proposal, type Step, step } from "../../../core/mod.ts";
+import { entryAt } from "../../../core/entry.ts";
+import { type Message, type Node, type Outbox, proposal, type Step, step } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { canonical, hashOf } from "./canonical.ts";
 import { deepFreeze } from "./freeze.ts";

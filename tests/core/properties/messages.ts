@@ -1,12 +1,12 @@
 // Generators for arbitrary messages of every type.
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
+import { entryAt } from "../../../core/entry.ts";
 import {
   type Change,
   type ConfChange,
   type ConfigurationIds,
   type Entry,
-  entryAt,
   type EntryId,
   type EntryType,
   type Message,

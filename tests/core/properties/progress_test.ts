@@ -1,8 +1,9 @@
 // Checks progress from every state of random schedules. The other property tests check it from their last state.
 import { assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { NO_BYTES } from "../../../core/entry.ts";
 import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
-import { type Change, type ConfChange, NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
+import { type Change, type ConfChange, NODE_OPTIONS } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { Violation } from "./check.ts";
 import { assertProgress, PROGRESS, progressFromEveryState } from "./progress.ts";

@@ -1,6 +1,7 @@
 // Scripted scenarios that need slow disks or state machines. Other scenarios use the public test cluster.
 import { AssertionError } from "@std/assert";
-import { entryAt, type MessageType, type NodeId, type PeerMessage, proposal } from "../../../core/mod.ts";
+import { entryAt } from "../../../core/entry.ts";
+import { type MessageType, type NodeId, type PeerMessage, proposal } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { type Check, Violation } from "./check.ts";
 import { allChecks } from "./checks/mod.ts";

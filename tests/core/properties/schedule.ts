@@ -1,7 +1,8 @@
 // Generates random schedules. Each uses a profile that favors a few actions, because uniform choices rarely produce the
 // combinations that expose a bug.
 import fc from "fast-check";
-import { type Change, type ConfChange, NO_BYTES } from "../../../core/mod.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { type Change, type ConfChange } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { LARGEST } from "./setups.ts";
 

@@ -1,5 +1,6 @@
 // A Raft as people write it from Figure 2, with one optional bug, in a simulated test that logs each handled RPC.
-import { entryAt, proposal } from "../../../core/mod.ts";
+import { entryAt } from "../../../core/entry.ts";
+import { proposal } from "../../../core/mod.ts";
 import { PLAIN, printRuns } from "./conventions.ts";
 import { type Call, randomFrom, type Run } from "./runs.ts";
 

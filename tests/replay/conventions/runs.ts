@@ -1,16 +1,15 @@
 // Random runs of the reducer or of a mutant, as the RPCs of Figure 2.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { entryAt, ORIGIN } from "../../../core/entry.ts";
 import {
   type Append,
   bootstrap,
   DEFAULT_OPTIONS,
   type Entry,
-  entryAt,
   type EntryId,
   type Message,
   type Node,
-  ORIGIN,
   type PeerMessage,
   proposal,
   type RequestPreVote,

@@ -1,5 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { NO_BYTES, NODE_OPTIONS } from "../../../core/mod.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { Node } from "../../../effects/replay/message_log/formats/native/node.ts";
 import { describeNoVote } from "../../../effects/replay/common/describe.ts";

@@ -1,6 +1,8 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import fc from "fast-check";
-import { type Entry, entryAt, Log, NO_MEMBERS, proposal } from "../../../core/mod.ts";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { entryAt } from "../../../core/entry.ts";
+import { type Entry, Log, proposal } from "../../../core/mod.ts";
 import { Hasher, hexadecimal } from "../../../effects/replay/recording/hash.ts";
 import { LogHash } from "../../../effects/replay/recording/log_hash.ts";
 

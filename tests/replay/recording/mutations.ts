@@ -1,6 +1,7 @@
 // Enumerates single-field mutations of a value, each of which a hash must detect.
 import * as O from "fp-ts/lib/Option.js";
-import { Log, NO_BYTES } from "../../../core/mod.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { Log } from "../../../core/mod.ts";
 
 /** A value that differs from the original, and where. */
 export interface Changed<A> {

@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { entryAt } from "../../../core/entry.ts";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
-import { bootstrap, DEFAULT_OPTIONS, entryAt, type Node, proposal } from "../../../core/mod.ts";
+import { bootstrap, DEFAULT_OPTIONS, type Node, proposal } from "../../../core/mod.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { describePlace, type PlacedRecord, type RecordingRecord } from "../../../effects/replay/recording/record.ts";
 import { readRecording, type RecordingFile } from "../../../effects/replay/recording/reader.ts";

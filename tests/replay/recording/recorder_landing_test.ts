@@ -9,7 +9,8 @@ import {
   assertObjectMatch,
   assertThrows,
 } from "@std/assert";
-import { entryAt, Log, type Message, type Node, proposal } from "../../../core/mod.ts";
+import { entryAt } from "../../../core/entry.ts";
+import { Log, type Message, type Node, proposal } from "../../../core/mod.ts";
 import type { Cancel } from "../../../effects/base/clock/clock.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { type Disk, DiskError } from "../../../effects/base/disk/disk.ts";

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertGreater, assertLessOrEqual, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { addInflight, type Message, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
+import { addInflight } from "../../../core/inflights.ts";
+import { type Message, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
 import type { Difference } from "../../../effects/replay/recording/replayed.ts";
 import type { PlacedRecord, RecordingRecord } from "../../../effects/replay/recording/record.ts";
 import { replayRecords } from "../records.ts";

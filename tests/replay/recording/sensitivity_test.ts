@@ -1,6 +1,7 @@
 /** Any change to a state or outbox changes its hash. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import { configuration, type Effect, type Entry, Log, type Node, type Outbox } from "../../../core/mod.ts";
+import { configuration } from "../../../core/configuration.ts";
+import { type Effect, type Entry, Log, type Node, type Outbox } from "../../../core/mod.ts";
 import { Hasher, hexadecimal } from "../../../effects/replay/recording/hash.ts";
 import { LogHash } from "../../../effects/replay/recording/log_hash.ts";
 import { OutboxHash } from "../../../effects/replay/recording/outbox_hash.ts";

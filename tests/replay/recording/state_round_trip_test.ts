@@ -5,18 +5,9 @@
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
-import {
-  entryAt,
-  type EntryType,
-  type Inflights,
-  listInflights,
-  Log,
-  type Message,
-  NO_BYTES,
-  type Node,
-  proposal,
-  step,
-} from "../../../core/mod.ts";
+import { entryAt, NO_BYTES } from "../../../core/entry.ts";
+import { listInflights } from "../../../core/inflights.ts";
+import { type EntryType, type Inflights, Log, type Message, type Node, proposal, step } from "../../../core/mod.ts";
 import { NO_LEASE } from "../../../core/roles.ts";
 import { readRuns } from "../../../effects/replay/recording/run.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";

@@ -3,6 +3,7 @@ import { assertEquals, assertStrictEquals, assertStringIncludes } from "@std/ass
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
+import { entryAt } from "../../../core/entry.ts";
 import * as raft from "../../../core/mod.ts";
 import {
   type EntryFacts,
@@ -79,7 +80,7 @@ releaseTest("a run with more entries than the checkers keep whole", async (t) =>
   await t.step("shares the common prefix of stated logs, and keeps what differs", () => {
     const { log } = nodes[1];
     const shorter = raft.Log.of(log.snapshot, log.slice(1, 2_200));
-    const replaced = shorter.append([raft.entryAt(raft.proposal(encode("other")), 2_100, 2)]);
+    const replaced = shorter.append([entryAt(raft.proposal(encode("other")), 2_100, 2)]);
     for (const other of [log, shorter, replaced]) {
       const states = [nodes[0], { ...nodes[1], log: other, commit: 0, applied: 0, stable: 0 }].map(Node.encode);
       const folded = right(foldLog([JSON.stringify({ nodes: states })]));

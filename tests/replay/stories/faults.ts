@@ -8,10 +8,10 @@ import {
   type Outbox,
   type PeerMessage,
   type Persisted,
-  quorumMatch,
   type Step,
   step,
 } from "../../../core/mod.ts";
+import { quorumMatch } from "../../../core/quorum.ts";
 
 /** A fault and the reducer that has it. */
 export interface Fault {

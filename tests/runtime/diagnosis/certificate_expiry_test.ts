@@ -1,7 +1,8 @@
 // The alarm for certificates that are about to expire.
 import { assertEquals, assertMatch } from "@std/assert";
-import { certificateName, memoryStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
+import { memoryStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
 import { expiryAlarm } from "../../../effects/runtime/diagnosis/observation.ts";
+import { certificateName } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { alarmsOf } from "../node/cluster.ts";

@@ -1,8 +1,9 @@
 // `replicate` and `runOnLeader` over mutual TLS, on real sockets.
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { certificateName, memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
+import { memoryStorage, silentLogger, StartFailure, tcpTransport } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, runOnLeader } from "../../../effects/runtime/replicate/mod.ts";
+import { certificateName } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";

@@ -1,6 +1,7 @@
 // Whatever keeps going wrong reaches the screens, and leaves them when it has ended.
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { limitRepeats, replicate, silentLogger, SimulatedClock } from "../../../effects/mod.ts";
+import { limitRepeats } from "../../../effects/base/logging/repeats.ts";
+import { replicate, silentLogger, SimulatedClock } from "../../../effects/mod.ts";
 import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
 import { type Storage, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";

@@ -1,11 +1,7 @@
 // Test networks with real sockets and certificate files.
 import type { NodeId } from "../../../core/entry.ts";
-import {
-  certificateName,
-  tcpTransport,
-  type TcpTransportOptions,
-  type TlsFiles,
-} from "../../../effects/runtime/transport/mod.ts";
+import { tcpTransport, type TcpTransportOptions, type TlsFiles } from "../../../effects/runtime/transport/mod.ts";
+import { certificateName } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { type Authority, type Certificate, makeAuthority, makeCertificate } from "./certificates.ts";
 import { QUICK, tcpWorld, type World } from "./world.ts";
 import { sharedDirectory } from "../../support/directory.ts";

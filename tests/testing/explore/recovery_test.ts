@@ -1,7 +1,8 @@
 // Each situation in which etcd-io/raft stalls fails the recovery check with etcd's behavior, and passes with ours.
 import { assertEquals, assertMatch } from "@std/assert";
+import { NO_BYTES } from "../../../core/entry.ts";
 import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
-import { type Change, DEFAULT_OPTIONS, NO_BYTES, type Options, step } from "../../../core/mod.ts";
+import { type Change, DEFAULT_OPTIONS, type Options, step } from "../../../core/mod.ts";
 import type { Bounds } from "../../../effects/testing/explore/bounds.ts";
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { ExploreOptions } from "../../../effects/testing/explore/exploration.ts";

@@ -1,18 +1,17 @@
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { addInflight, NO_INFLIGHTS } from "../../../core/inflights.ts";
 import {
-  addInflight,
   DEFAULT_OPTIONS,
   type Inflights,
   type Leader,
   type Leadership,
-  NO_BYTES,
-  NO_INFLIGHTS,
-  NO_MEMBERS,
   type Options,
-  ownProgress,
   type ReadRequest,
 } from "../../../core/mod.ts";
+import { ownProgress } from "../../../core/progress.ts";
 import { judgeStatus } from "../../../effects/replay/checks/invariants/bounds.ts";
 import { queuesEnd } from "../../../effects/testing/invariants/mod.ts";
 import type { Status } from "../../../effects/runtime/node/contract/raft_node.ts";

@@ -1,26 +1,24 @@
 // Builds synthetic histories, including impossible ones, to test the checks themselves.
 import { assertEquals, AssertionError } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { entryAt, ORIGIN } from "../../../core/entry.ts";
 import {
   DEFAULT_OPTIONS,
   type Entry,
-  entryAt,
   type EntryId,
   type Follower,
   type Leader,
   type Leadership,
   Log,
   type Message,
-  NO_EFFECTS,
   type Node,
   ofVoters,
-  ORIGIN,
   type Outbox,
-  ownProgress,
   type PeerMessage,
   proposal,
-  unknownProgress,
 } from "../../../core/mod.ts";
+import { NO_EFFECTS } from "../../../core/outbox.ts";
+import { ownProgress, unknownProgress } from "../../../core/progress.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { type Check, type HostView, Violation } from "../../../effects/testing/invariants/mod.ts";
 

@@ -1,5 +1,6 @@
 import { describe, it } from "@std/testing/bdd";
-import { ofVoters, ownProgress, unknownProgress } from "../../../core/mod.ts";
+import { ofVoters } from "../../../core/mod.ts";
+import { ownProgress, unknownProgress } from "../../../core/progress.ts";
 import {
   commitsHaveMajorities,
   leaderAppendOnly,

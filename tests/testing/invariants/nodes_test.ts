@@ -1,6 +1,8 @@
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { type Append, type Effect, NO_BYTES, NO_MEMBERS, type Outbox } from "../../../core/mod.ts";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { type Append, type Effect, type Outbox } from "../../../core/mod.ts";
 import {
   acknowledgementsAreVerified,
   committedStays,

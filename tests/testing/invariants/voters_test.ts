@@ -1,6 +1,8 @@
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { type Message, ORIGIN, type Outbox, ownProgress, unknownProgress } from "../../../core/mod.ts";
+import { ORIGIN } from "../../../core/entry.ts";
+import { type Message, type Outbox } from "../../../core/mod.ts";
+import { ownProgress, unknownProgress } from "../../../core/progress.ts";
 import {
   matchesOnlyGrow,
   onlyVotersCampaign,

@@ -6,13 +6,13 @@
 // `Applied` every 32 entries.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
 import {
   type Entry,
   type Fault,
   Log,
   type Message,
-  NO_BYTES,
-  NO_MEMBERS,
   type Node,
   type NodeId,
   type Options,

@@ -91,19 +91,19 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
 /** All message types, peer messages first. */
 export const MESSAGE_TYPES: readonly MessageType[] = TAGS.names;
 
-/** @ignore Why a node in `role` never handles a message of `type`, or null if it can. */
+/** Why a node in `role` never handles a message of `type`, or null if it can. */
 export function whyUnreachable(type: MessageType, role: RoleName): string | null {
   const unusual = EXEMPT_PAIRS[type]?.[role];
   return unusual?.never ? unusual.reason : null;
 }
 
-/** @ignore Why a node in `role` rarely handles a message of `type`, or null if the pair is common or unreachable. */
+/** Why a node in `role` rarely handles a message of `type`, or null if the pair is common or unreachable. */
 export function whyRare(type: MessageType, role: RoleName): string | null {
   const unusual = EXEMPT_PAIRS[type]?.[role];
   return unusual === undefined || unusual.never ? null : unusual.reason;
 }
 
-/** @ignore The pairs that occurred although they are listed as unreachable. */
+/** The pairs that occurred although they are listed as unreachable. */
 export function unexpectedPairs(coverage: Tally["coverage"]): readonly Pair[] {
   return MESSAGE_TYPES.flatMap((type) =>
     ROLES.flatMap((role): readonly Pair[] => {
@@ -113,7 +113,7 @@ export function unexpectedPairs(coverage: Tally["coverage"]): readonly Pair[] {
   );
 }
 
-/** @ignore The pairs that did not occur, split into required (`missing`) and `rare`. */
+/** The pairs that did not occur, split into required (`missing`) and `rare`. */
 export function missingPairs(
   coverage: Tally["coverage"],
 ): { readonly missing: readonly Pair[]; readonly rare: readonly Pair[] } {

@@ -2,7 +2,7 @@
 import { emptyFaultCounts, FAULT_NAMES } from "../../trials/faults.ts";
 import type { Pair, Tally } from "./outcome.ts";
 
-/** @ignore A tally with all counters at zero. */
+/** A tally with all counters at zero. */
 export function emptyTally(): Tally {
   return {
     runs: 0,
@@ -17,7 +17,7 @@ export function emptyTally(): Tally {
   };
 }
 
-/** @ignore The sum of two tallies. */
+/** The sum of two tallies. */
 export function addTallies(a: Tally, b: Tally): Tally {
   const faults = emptyFaultCounts();
   for (const name of FAULT_NAMES) faults[name] = a.faults[name] + b.faults[name];

@@ -1,5 +1,5 @@
 // Commands that create, crash and restart nodes, and control when their writes and applies complete.
-import { NO_MEMBERS } from "../../../../core/mod.ts";
+import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Commands } from "./command.ts";
 import { FIRST_OPTIONS, readOptions } from "./options.ts";

@@ -1,7 +1,8 @@
 // Parses injected peer messages, which model faulty senders and long delays:
 // `message 2 Append from=1 term=1 prev=1@1 entries=2@1,3@1 commit=1`.
 import * as O from "fp-ts/lib/Option.js";
-import { type AppendResponse, entryAt, type EntryId, type PeerMessage, proposal } from "../../../../core/mod.ts";
+import { entryAt } from "../../../../core/entry.ts";
+import { type AppendResponse, type EntryId, type PeerMessage, proposal } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 
 /** Parses the rest of the command as a message to node `to`. */

@@ -2,11 +2,11 @@
 //
 // By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
 // itself are printed only if they have effects.
+import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import {
   type ConfigurationIds,
   type Effect,
   type Message,
-  NO_MEMBERS,
   type NodeId,
   type Options,
   type PeerMessage,

@@ -1,7 +1,8 @@
 // Annotates steps with facts that the outbox omits, such as why a vote was refused or which timeout was chosen.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { campaign, checkVote, type Message, type Node, type Outbox } from "../../../../core/mod.ts";
+import { campaign, type Message, type Node, type Outbox } from "../../../../core/mod.ts";
+import { checkVote } from "../../../../core/vote.ts";
 import { configurationText } from "../text/entry.ts";
 import { reasonText } from "../text/effect.ts";
 

@@ -1,5 +1,6 @@
 // Formats entries, changes and configurations for transcripts: `3@1 foo` is the entry at index 3 of term 1.
 import * as E from "fp-ts/lib/Either.js";
+import { leavesJoint } from "../../../../core/conf_change.ts";
 import {
   type Bytes,
   type ConfChange,
@@ -7,7 +8,6 @@ import {
   decodeConfChange,
   type Entry,
   type EntryId,
-  leavesJoint,
   type Proposal,
   type Snapshot,
 } from "../../../../core/mod.ts";

@@ -1,5 +1,6 @@
 // Entries in the short notation of the tables: `2:1 some data` is the entry at index 2 of term 1 with these data.
-import { type Entry, entryAt, type EntryId, NO_BYTES, proposal } from "../../../../core/mod.ts";
+import { entryAt, NO_BYTES } from "../../../../core/entry.ts";
+import { type Entry, type EntryId, proposal } from "../../../../core/mod.ts";
 import { bytes } from "../../../support/bytes.ts";
 
 const NOTATION = /^(\d+):(\d+)(?: (.+))?$/;

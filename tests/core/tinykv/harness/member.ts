@@ -1,6 +1,7 @@
 // A single mutable node whose writes complete immediately.
 import { assertEquals, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { ORIGIN } from "../../../../core/entry.ts";
 import {
   type Effect,
   type Entry,
@@ -12,7 +13,6 @@ import {
   type NodeId,
   type Options,
   options,
-  ORIGIN,
   type Outbox,
   type PeerMessage,
   type Refused,

@@ -1,5 +1,7 @@
 // Message constructors with empty defaults.
 import * as O from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../../core/configuration.ts";
+import { NO_BYTES, NO_ENTRIES, ORIGIN } from "../../../../core/entry.ts";
 import {
   type Append,
   type AppendResponse,
@@ -10,11 +12,7 @@ import {
   type Heartbeat,
   type HeartbeatResponse,
   type InstallSnapshot,
-  NO_BYTES,
-  NO_ENTRIES,
-  NO_MEMBERS,
   type NodeId,
-  ORIGIN,
   type PeerMessage,
   type Proposal,
   proposal,

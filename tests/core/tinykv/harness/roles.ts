@@ -9,10 +9,9 @@ import {
   type Leader,
   type Node,
   type NodeId,
-  ownProgress,
   type Progress,
-  unknownProgress,
 } from "../../../../core/mod.ts";
+import { ownProgress, unknownProgress } from "../../../../core/progress.ts";
 import { NO_LEASE, NO_SUCCESSION } from "../../../../core/roles.ts";
 import type { Member } from "./member.ts";
 import { ack, heartbeat, heartbeatResponse, isAppend, voteResponse } from "./messages.ts";

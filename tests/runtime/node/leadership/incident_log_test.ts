@@ -16,13 +16,13 @@ class JumpingClock extends SimulatedClock {
   }
 }
 
-/** A logger that collects warnings. */
+/** A logger that collects warnings, and the incidents of any level. */
 class Warnings implements Logger {
   readonly lines: string[] = [];
   readonly fields: (LogFields | undefined)[] = [];
 
   log(level: string, message: string, fields?: LogFields): void {
-    if (level !== "warn") return;
+    if (level !== "warn" && (level !== "info" || fields?.finding === undefined)) return;
     this.lines.push(message);
     this.fields.push(fields);
   }
