@@ -4,7 +4,6 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../core/entry.ts";
 import {
-  campaign,
   type EntryId,
   leaseMs,
   type Message,

@@ -3,7 +3,7 @@ import { assertEquals, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { addInflight, freeInflights, listInflights, NO_INFLIGHTS } from "../../core/inflights.ts";
-import { type Inflights } from "../../core/mod.ts";
+import type { Inflights } from "../../core/mod.ts";
 import { times } from "../support/times.ts";
 
 type Model = readonly (readonly [index: number, bytes: number])[];

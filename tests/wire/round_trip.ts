@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertInstanceOf } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { listInflights } from "../../core/inflights.ts";
-import { type Node } from "../../core/mod.ts";
+import type { Node } from "../../core/mod.ts";
 import type { Codec } from "../../effects/wire/codec.ts";
 import { decode, encode, type Reader, WireError } from "../../effects/wire/mod.ts";
 import { canonical } from "../core/properties/canonical.ts";

@@ -5,15 +5,7 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { NO_BYTES, varintSize } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
-import {
-  type ConfChange,
-  type ConfigurationIds,
-  type Entry,
-  type EntryType,
-  type NodeId,
-  type Proposal,
-  type Snapshot,
-} from "../../../core/mod.ts";
+import type { ConfChange, ConfigurationIds, Entry, EntryType, NodeId, Proposal, Snapshot } from "../../../core/mod.ts";
 import type { HardState } from "../../../core/outbox.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import type { RecordedHardState } from "./recorded.ts";

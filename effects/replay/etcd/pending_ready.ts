@@ -1,15 +1,7 @@
 // Accumulates a node's `Persist` and `Apply` effects between two recorded `Ready`s.
 import * as O from "fp-ts/lib/Option.js";
 import { idOrNone } from "../../../core/entry.ts";
-import {
-  type Apply,
-  type Entry,
-  type HardState,
-  type Node,
-  type Outbox,
-  type Persist,
-  type Snapshot,
-} from "../../../core/mod.ts";
+import type { Apply, Entry, HardState, Node, Outbox, Persist, Snapshot } from "../../../core/mod.ts";
 import { isEqual } from "../common/difference.ts";
 import type { Differences } from "./difference.ts";
 import { describeEntry, toRecordedHardState, toRecordedId, toRecordedSnapshot } from "./entries.ts";

@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { resolve } from "node:path";
-import { type OptionTable } from "../../base/options/decode.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
 import { decodeNodeOptions } from "../node/contract/option_table.ts";
 import { checkSettings, completeSettings } from "../node/contract/settings.ts";
 import { invalidOption } from "../node/forming/discovery.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Config } from "../../../core/forming/state.ts";
-import { type OptionTable } from "../../base/options/decode.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, NON_NEGATIVE, PATH, POSITIVE_INTEGER, required, STRING } from "../../base/options/types.ts";
 import { logDirectory } from "../backup/restored_directory.ts";
 import { StartFailure } from "../node/contract/failures.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
-import { type OptionTable } from "../../base/options/decode.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
 import { DURATION, FUNCTION, SIGNAL } from "../../base/options/types.ts";
 import { RETRY_WINDOW_MS } from "../client/retrying_sender.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { type ConfChange } from "../../../core/mod.ts";
+import type { ConfChange } from "../../../core/mod.ts";
 import { readsAreLinearizable } from "../../../effects/testing/invariants/mod.ts";
 import { maskOf, Scenario, violationOf } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";

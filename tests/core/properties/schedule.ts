@@ -2,7 +2,7 @@
 // combinations that expose a bug.
 import fc from "fast-check";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { type Change, type ConfChange } from "../../../core/mod.ts";
+import type { Change, ConfChange } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { LARGEST } from "./setups.ts";
 

@@ -2,7 +2,7 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { type Append, type Effect, type Outbox } from "../../../core/mod.ts";
+import type { Append, Effect, Outbox } from "../../../core/mod.ts";
 import {
   acknowledgementsAreVerified,
   committedStays,

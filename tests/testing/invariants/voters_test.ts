@@ -1,7 +1,7 @@
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { ORIGIN } from "../../../core/entry.ts";
-import { type Message, type Outbox } from "../../../core/mod.ts";
+import type { Message, Outbox } from "../../../core/mod.ts";
 import { ownProgress, unknownProgress } from "../../../core/progress.ts";
 import {
   matchesOnlyGrow,

@@ -21,7 +21,7 @@ import { runTrial, type TrialOptions } from "../trials/trial.ts";
 import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
 import { type Output, type Progress, withProgress } from "../../../effects/cli/terminal/output.ts";
 import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";
-import { type FailoverCommandOptions, type TortureOptions } from "./options.ts";
+import type { FailoverCommandOptions, TortureOptions } from "./options.ts";
 import { commandLine, faultRows, formatCount, table, unlessDefault } from "../../../effects/cli/testing/report.ts";
 
 /** The highest acceptable median failover time, in election timeouts. */

@@ -1,6 +1,6 @@
 // The `monitor` option of a node.
 import { isOptionsObject } from "../../../../core/arguments/option_check.ts";
-import { type OptionTable } from "../../../base/options/decode.ts";
+import type { OptionTable } from "../../../base/options/decode.ts";
 import { BOOLEAN, type OptionType, required, STRING, STRINGS } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
 import { TLS_FILES, type TlsFiles } from "../../transport/tls/tls_tcp.ts";

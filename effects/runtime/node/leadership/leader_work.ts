@@ -9,7 +9,7 @@ import type { Leader, Node } from "../../../../core/node.ts";
 import { voteResult } from "../../../../core/quorum.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
-import { type PeerNetwork } from "../peers/peer_network.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
-import { type LogLevel } from "../../../base/logging/logger.ts";
+import type { LogLevel } from "../../../base/logging/logger.ts";
 import { checkMessage } from "../check_message.ts";
 import { HeartbeatEcho } from "../heartbeat_echo.ts";
 import { PROBE_REFUSED } from "../refusal.ts";

@@ -21,7 +21,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { nameOf, readPem } from "../../../base/input/text_file.ts";
 import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
-import { type OptionTable } from "../../../base/options/decode.ts";
+import type { OptionTable } from "../../../base/options/decode.ts";
 import { optionsOf, type OptionType, secret } from "../../../base/options/types.ts";
 import { keepAccepting } from "../../../base/platform/keep_accepting.ts";
 import { reasonOf } from "../../../base/problem.ts";

@@ -1,6 +1,6 @@
 // Parses configuration changes: `add 4 remove 1 explicit`, `learner 5`, `update 2`, `leave`.
 import { NO_BYTES } from "../../../../core/entry.ts";
-import { type Change, type ChangeType, type ConfChange, type Transition } from "../../../../core/mod.ts";
+import type { Change, ChangeType, ConfChange, Transition } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 
 const CHANGES: ReadonlyMap<string, ChangeType> = new Map([

@@ -3,15 +3,7 @@
 // By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
 // itself are printed only if they have effects.
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
-import {
-  type ConfigurationIds,
-  type Effect,
-  type Message,
-  type NodeId,
-  type Options,
-  type PeerMessage,
-  type Ticket,
-} from "../../../../core/mod.ts";
+import type { ConfigurationIds, Effect, Message, NodeId, Options, PeerMessage, Ticket } from "../../../../core/mod.ts";
 import { electionSafety, stateMachineSafety } from "../../../../effects/testing/invariants/mod.ts";
 import { effectLines } from "../text/effect.ts";
 import { contextText, messageText, peerMessageText } from "../text/message.ts";

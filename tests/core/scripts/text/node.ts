@@ -1,7 +1,7 @@
 // Formats a node's state for the `status`, `timers`, `log`, `members` and `progress` commands.
 import * as O from "fp-ts/lib/Option.js";
 import { listInflights } from "../../../../core/inflights.ts";
-import { type Node, type Progress } from "../../../../core/mod.ts";
+import type { Node, Progress } from "../../../../core/mod.ts";
 import { entryText, idText } from "./entry.ts";
 
 /** Formats the role, term, vote, leader and log indexes. */

@@ -2,15 +2,7 @@
 // unreachable states.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import {
-  type Candidate,
-  type Common,
-  type Follower,
-  type Leader,
-  type Node,
-  type NodeId,
-  type Progress,
-} from "../../../../core/mod.ts";
+import type { Candidate, Common, Follower, Leader, Node, NodeId, Progress } from "../../../../core/mod.ts";
 import { ownProgress, unknownProgress } from "../../../../core/progress.ts";
 import { NO_LEASE, NO_SUCCESSION } from "../../../../core/roles.ts";
 import type { Member } from "./member.ts";
