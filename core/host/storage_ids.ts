@@ -73,6 +73,11 @@ export function afterStep(ids: StorageIds, before: Node, after: Node): StorageId
   return new Map([...ids].filter(([id]) => id === after.id || !(isRestored || isRemoved(id))));
 }
 
+/** Whether `node` leads, has applied the membership of earlier terms, and has heard an id from every member. */
+export function knowsAllMembers(ids: StorageIds, { applied, configuration, log, role, term }: Node): boolean {
+  return role === "leader" && log.termAt(applied) === term && configuration.members.every((id) => ids.has(id));
+}
+
 /** The ids for a message to the node `to`, if they are too many to list all: both ends, and then the voters. */
 export function selectFor(ids: StorageIds, { configuration, id: from }: Node, to: NodeId): StorageIds {
   const rank = (id: NodeId): number => id === from || id === to ? 0 : isVoter(configuration, id) ? 1 : 2;

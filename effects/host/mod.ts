@@ -32,5 +32,6 @@ export type { HostFailure, HostLeader, HostRequestOptions, RunningHost, StartHos
 export type { HostMachine } from "../machine/machine_types.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
 export { checkStorage } from "./storage/check_storage.ts";
+export { valueCodec } from "../machine/values/codecs.ts";
 export { peerMessageFor, Persist } from "./codecs.ts";
 export { foldPersists } from "./fold_persists.ts";

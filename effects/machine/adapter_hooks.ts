@@ -1,4 +1,5 @@
 // What `stateMachineOf` offers a node besides the public `StateMachine`.
+import type { TimeSlice } from "../base/clock/clock.ts";
 
 /** A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`. Wrappers must pass it on. */
 export const ADAPTER_HOOKS: unique symbol = Symbol.for("raftfold.adapterHooks");
@@ -9,10 +10,31 @@ export interface AdapterHooks {
    * leave out caches that differ between nodes.
    */
   readonly hashState?: (kind: "sample" | "whole", index: number) => string | null;
-  /** The adapter's own methods. A wrapper that replaces one may leave out a cache, so `hashState` then does not apply. */
+  /** Like `hashState`, but it sees into every value that the default codec keeps, and never fails for a cycle. */
+  readonly hashValue?: (kind: "sample" | "whole", index: number) => string | null;
+  /** The adapter's own methods. A wrapper that replaces one may leave out a cache, so the hashes and `tick` then do not apply. */
   readonly snapshotMethods?: Readonly<Record<"snapshot" | "restore", unknown>>;
   /** Copies a reply, so that its holders cannot change it for each other. */
   readonly copy: <A>(value: A) => A;
+  /** Whether the encoding of this command depends on `hasOldMembers`. */
+  readonly dependsOnFormat: (command: unknown) => boolean;
+  /** Call once, before the node applies or encodes anything. */
+  readonly attach: (node: RunningNodeHooks) => void;
+  /** Call at each tick of `ms`. */
+  readonly tick: (ms: number) => void;
+}
+
+/** What a running node offers its adapter. */
+export interface RunningNodeHooks {
+  /** Whether the cluster is known to admit members of 0.15.0, which read only plain JSON. */
+  hasOldMembers(): boolean;
+  /** The same as of the applied index, and so equal on all replicas. */
+  hasOldMembersInLog(): boolean;
+  /** Keeps the state as it is until the returned function is called. Heartbeats, writes to the log and queries continue. */
+  holdBatches(): () => void;
+  newSlice(): Pick<TimeSlice, "isOver" | "pause">;
+  /** Gets a sentence about a value that cannot be kept. */
+  report(problem: string): void;
 }
 
 /** A user's `Proxy` may throw on an unknown key, or return anything for it. Neither must stop the node. */
@@ -20,9 +42,9 @@ export function adapterHooksOf(machine: object): AdapterHooks | undefined {
   try {
     const hooks = Reflect.get(machine, ADAPTER_HOOKS);
     if (typeof hooks !== "object" || typeof hooks?.copy !== "function") return undefined;
-    const { copy, hashState, snapshotMethods }: AdapterHooks = hooks;
+    const { snapshotMethods }: AdapterHooks = hooks;
     const isReplaced = Object.entries(snapshotMethods ?? {}).some(([name, own]) => Reflect.get(machine, name) !== own);
-    return { copy, hashState: isReplaced ? undefined : hashState };
+    return isReplaced ? { ...hooks, hashState: undefined, hashValue: undefined, tick() {} } : hooks;
   } catch {
     return undefined;
   }

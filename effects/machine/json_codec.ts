@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
+import { parseJson } from "../base/parse_json.ts";
 import type { Codec } from "./state_machine.ts";
 
 const ENCODER = new TextEncoder();
@@ -34,7 +35,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
     decode(bytes) {
       let parsed: unknown;
       try { // `E.tryCatch` would allocate a closure for every command on every node
-        if (bytes.length > 0) parsed = JSON.parse(decodeUtf8(bytes));
+        if (bytes.length > 0) parsed = parseJson(decodeUtf8(bytes));
       } catch (error) {
         return E.left(String(error));
       }

@@ -12,9 +12,9 @@ export interface HostMachine<State, Command, Reply> {
    * it throws, every host stops at this entry, so report an invalid command in the reply.
    */
   readonly apply: (state: State, command: Command, index: number) => readonly [state: State, reply: Reply];
-  /** Converts commands for the log. Default: JSON, which refuses values such as a `Date` or `NaN`. */
+  /** Converts commands for the log. Default: keeps plain data, also with a `Map`, a `Date` or a `bigint`, but no classes. */
   readonly commandCodec?: Codec<Command>;
-  /** Converts the state for snapshots. Default: JSON, which refuses values such as a `Map`. */
+  /** Converts the state for snapshots. Default: the same as for commands. */
   readonly stateCodec?: Codec<State>;
 }
 
@@ -26,7 +26,7 @@ export interface HostMachine<State, Command, Reply> {
  */
 export interface MachineWithCodec<State, Command, Reply, Decoded, Given>
   extends Omit<HostMachine<State, Command, Reply>, "commandCodec"> {
-  /** Converts commands for the log. Default: JSON. */
+  /** Converts commands for the log. */
   readonly commandCodec?:
     & Codec<Decoded>
     // This requires nothing, but lets the codec determine `Command` if `apply` has no annotation.
@@ -58,8 +58,8 @@ export interface PreviousMachine {
   readonly initial: unknown;
   /** Returns the next state and the reply. */
   readonly apply: (state: never, command: never, index: number) => readonly [state: unknown, reply: unknown];
-  /** Converts commands for the log. Default: JSON. */
+  /** Converts commands for the log. */
   readonly commandCodec?: Pick<Codec<unknown>, "decode"> & Pick<Codec<never>, "encode">;
-  /** Converts the state for snapshots. Default: JSON. */
+  /** Converts the state for snapshots. */
   readonly stateCodec?: Pick<Codec<unknown>, "decode"> & Pick<Codec<never>, "encode">;
 }

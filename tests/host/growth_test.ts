@@ -92,17 +92,17 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
 
 landingTest("startHost: a state that cannot be saved stops the host only after 10,000 entries", async () => {
   using warnings = captureWarnings();
-  const host = await soleLeader({ machine: { initial: "", apply: () => [new Date() as never, 0] } });
+  const host = await soleLeader({ machine: { initial: "", apply: () => [/a/ as never, 0] } });
   for (let i = 0; i < 34; i++) right(await host.propose("x".repeat(2 ** 20)));
-  assertEquals(warnings.map((text) => text.includes("JSON cannot hold an instance of Date")), [true]);
+  assertEquals(warnings.map((text) => text.includes("state is an instance of RegExp")), [true]);
   for (let i = 0; i < 10_000; i++) host.propose("a");
-  await assertRejects(() => host.stopped, Error, "JSON cannot hold an instance of Date");
+  await assertRejects(() => host.stopped, Error, "state is an instance of RegExp");
 });
 
 landingTest("startHost: once the state can be saved again, large commands cause snapshots again", async () => {
   using _ = captureWarnings();
   const host = await soleLeader({
-    machine: { initial: "", apply: (_, text) => [text[0] === "x" ? NaN as never : "", 0] },
+    machine: { initial: "", apply: (_, text) => [text[0] === "x" ? /a/ as never : "", 0] },
   });
   for (let i = 0; i < 33; i++) right(await host.propose("x".repeat(2 ** 20)));
   right(await host.propose("a"));

@@ -288,7 +288,7 @@ Deno.test("startHost: a machine that throws, is async or cannot be saved stops t
   const machines = {
     "at entry 2: SyntaxError": () => JSON.parse("{"),
     "must not be async": () => Promise.resolve(["", 0]),
-    'JSON cannot hold an instance of Map in "users"': () => [{ users: new Map() }, 0],
+    "state.users is an instance of WeakMap": () => [{ users: new WeakMap() }, 0],
   };
   for (const [message, apply] of Object.entries(machines)) {
     const host = await soleLeader({ machine: { initial: "", apply: apply as never }, snapshotEvery: 1 });
@@ -353,7 +353,7 @@ Deno.test("startHost: invalid requests change nothing", async () => {
   const { node } = host;
   const changes = [{}, null, { add: [2] }, { remove: [1] }, { remove: ["2"] }, { addVoters: [2], remove: [2] }];
   const requests = [
-    ...[undefined, 1n, { at: new Date() }, [NaN], () => {}].map((command) => host.propose(command as never)),
+    ...[undefined, Symbol(), { at: /a/ }, () => {}].map((command) => host.propose(command as never)),
     ...[{ timeoutMs: NaN }, { timeout: 5 }, { signal: 1 }, 5, AbortSignal.abort()].map((options) =>
       host.propose("a", options as never)
     ),
@@ -392,7 +392,7 @@ Deno.test("startHost: a failed start names its cause, and closes the storage", a
     "`raft.readOnlyOption` must be safe": { raft: { readOnlyOption: "leaseBased" } },
     "`raft.promiseMs` must be 0": { raft: { promiseMs: 900 } },
     "`raft.disableProposalForwarding` must be true": { raft: { disableProposalForwarding: false } },
-    "give the machine a stateCodec": { machine: { ...TEXT_MACHINE, initial: new Set() } },
+    "give the machine a stateCodec": { machine: { ...TEXT_MACHINE, initial: new WeakSet() } },
     "Write 1 cannot be decoded": {},
   };
   for (const [message, options] of Object.entries(cases)) {

@@ -18,7 +18,11 @@ Deno.test("merged writes fold to the same state, and release their messages in o
     const persists = operationsOf(drawActions(random, 40, seed % 3 > 0)).filter((one) => one !== "reopen")
       .map((persist, i): Persist => ({ ...persist, then: [{ type: "TimeoutNow", from: 1, to: 2, term: i }] }));
     const storage = memoryHostStorage();
-    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true }, { term: 0, vote: O.none, commit: 0 }, 0);
+    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true, keepsValues: true }, {
+      term: 0,
+      vote: O.none,
+      commit: 0,
+    }, 0);
     const delivered: unknown[] = [];
     let writes = 0;
     const flush = (): void =>

@@ -26,6 +26,7 @@ const BASE_LAYERS = [
   "bytes.ts",
   "futile_work.ts",
   "group_by.ts",
+  "parse_json.ts",
   "parts_of.ts",
   "realm.ts",
   "reason.ts",

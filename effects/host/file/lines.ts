@@ -5,13 +5,14 @@
 // The checksum covers the bytes between its comma and the line break. Lines without one are valid too, because the
 // example of 0.12.0 and earlier writes them, and users have copied it. Those copies ignore the field.
 //
-// The field `storageIds` of the hard state grows with the cluster, so it is moved to the end of the line. torn_line.ts needs
-// the other fields near the ends.
+// The field `storageIds` of the hard state grows with the cluster, so it and the later ones move to the end of the
+// line. torn_line.ts needs the other fields near the ends.
 //
 // A write counts once all of its JSON is stored, which makes it atomic. A new file is one empty line, so that a file without
 // any line is known to be damaged.
 import { Buffer } from "node:buffer";
 import type { Bytes } from "../../../core/entry.ts";
+import { parseJson } from "../../base/parse_json.ts";
 import { isObject } from "../../json/struct.ts";
 import { checksum } from "../../wire/checksum.ts";
 import type { HostWrite } from "../storage/storage.ts";
@@ -49,12 +50,16 @@ export function encodeLine(write: HostWrite): Bytes {
 
 function withIdsLast(write: HostWrite): object {
   if (write.hardState?.storageIds === undefined) return write;
-  const { storageIds, ...hardState } = write.hardState;
-  return { ...write, hardState, storageIds };
+  const { keepsValues, storageIds, ...hardState } = write.hardState;
+  return { ...write, hardState, storageIds, keepsValues };
 }
 
-function withIdsInHardState({ storageIds, ...write }: Readonly<Record<string, unknown>>): object {
-  return storageIds === undefined ? write : { ...write, hardState: { ...Object(write.hardState), storageIds } };
+function withIdsInHardState({ keepsValues, storageIds, ...write }: Readonly<Record<string, unknown>>): object {
+  if (storageIds === undefined) return write;
+  return {
+    ...write,
+    hardState: { ...Object(write.hardState), storageIds, ...keepsValues !== undefined && { keepsValues } },
+  };
 }
 
 /** The length of the byte order mark that an editor has put before a line, or 0. */
@@ -70,7 +75,7 @@ export function trimLine(line: Bytes): Bytes {
 export function decodeLine(line: Bytes): { readonly write: object } | { readonly problem: string } {
   let json: unknown;
   try {
-    json = JSON.parse(DECODER.decode(line));
+    json = parseJson(DECODER.decode(line));
   } catch {
     return { problem: "is not JSON" }; // the parser's message would quote the stored data
   }

@@ -20,9 +20,9 @@ const SECTOR_BYTES = 512;
 
 /** A line without a snapshot has these strings only among its first bytes. */
 const LINE_START = { fields: ['"hardState":', '"entries":'], maxBytes: 256 } as const;
-/** Such a line has these strings only among its last bytes, which do not count the ids of storages. */
+/** Such a line has these strings only among its last bytes, which do not count those from `IDS_FIELD` on. */
 const LINE_END = { fields: ['"entries":[]', '],"snapshot"'], maxBytes: 64 } as const;
-/** The ids of storages are the last field, if the line has them. */
+/** The ids of storages begin the last fields, if the line has them. */
 const IDS_FIELD = ',"storageIds":';
 /** Only a line with a snapshot has these strings. */
 const SNAPSHOT_FIELDS = ['"snapshot":{', '"configuration":'] as const;

@@ -28,7 +28,7 @@ export interface StartHostOptions<State = undefined, Command = never, Reply = ne
   readonly onLeaderChange?: (leader: Option<HostLeader>) => unknown;
   /**
    * Called with the machine's state after commands or a snapshot have been applied. Commands that are applied together cause
-   * one call. Do not modify the state. If it throws or rejects, the host stops.
+   * one call. It gets the live state, so do not modify or keep it. If it throws or rejects, the host stops.
    */
   onStateChange?(state: State): unknown;
   /**
@@ -138,7 +138,7 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
   readonly id: NodeId;
   /** The reducer's current, immutable state, with `role`, `term`, `applied` and `configuration`. */
   readonly node: Node;
-  /** The machine's current state, which may lag behind the cluster. Do not modify it. */
+  /** The machine's live state, which may lag behind the cluster. Do not modify it, and expect later commands to. */
   readonly state: State;
   /** The leader that this node knows. None once the host has stopped. */
   readonly leader: Option<HostLeader>;
@@ -151,10 +151,12 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
   receive(message: unknown): boolean;
   /** Waits until this node knows a leader. */
   waitForLeader(options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
-  /** Replicates a command, and returns the machine's reply. */
+  /** Replicates a command, and returns a copy of the machine's reply. */
   propose(command: Command, options?: HostRequestOptions): Promise<Either<HostFailure, Reply>>;
-  /** Returns a state that includes every command that was acknowledged before the call. */
+  /** Returns a copy of a state that includes every command that was acknowledged before the call. */
   read(options?: HostRequestOptions): Promise<Either<HostFailure, State>>;
+  /** Like `read`, but copies only the result of `select`, which must not change the state. Use it if the state is large. */
+  read<Part>(select: (state: State) => Part, options?: HostRequestOptions): Promise<Either<HostFailure, Part>>;
   /**
    * Makes all changes atomically, and returns the new members once it is safe to stop the removed nodes. `addVoters`
    * also promotes learners, and `addLearners` also demotes voters. Repeating a change is harmless.

@@ -14,16 +14,27 @@ import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
+import type { Copies } from "./copies.ts";
 import type { Identities, Identity } from "./identities.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "../../machine/replica.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { snapshotIndex, Snapshots } from "./snapshots.ts";
 import { Stalls } from "./stalls.ts";
+import { ValueFormat } from "./value_format.ts";
 import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+interface DriverParts {
+  readonly copies: Copies;
+  readonly identities: Identities;
+  readonly network: Network;
+  readonly replica: Replica;
+  readonly settings: Settings;
+  readonly warn: Warn;
+}
 
 export class Driver {
   node: Node;
@@ -32,6 +43,8 @@ export class Driver {
   isSnapshotWanted = false;
   /** Whether a command or a snapshot has been applied since the program was last notified. */
   hasNewState: boolean;
+  readonly copies: Copies;
+  readonly format: ValueFormat;
   readonly replica: Replica;
   readonly stalls: Stalls;
   readonly writes: WriteQueue;
@@ -46,11 +59,15 @@ export class Driver {
   readonly #reports: Message[] = [];
   readonly #snapshots: Snapshots;
   readonly #catchUp: CatchUp;
+  /** The committed entries that wait for a pause between copies. */
+  #unapplied: readonly Entry[] = [];
   #wasMember: boolean;
   #pace: ElectionPace = NORMAL_PACE;
 
-  constructor(node: Node, replica: Replica, settings: Settings, network: Network, identities: Identities, warn: Warn) {
+  constructor(node: Node, { copies, identities, network, replica, settings, warn }: DriverParts) {
     this.node = node;
+    this.copies = copies;
+    this.format = new ValueFormat(node, replica, identities, warn);
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
@@ -90,6 +107,7 @@ export class Driver {
     this.#pace = paceMessage(this.#pace, this.node, message);
     const outbox = this.give(message);
     this.#identities.learn(this.node, message, identity);
+    this.#identities.review(this.node);
     return outbox;
   }
 
@@ -110,11 +128,17 @@ export class Driver {
       for (const effect of this.#step(report)) this.#execute(effect);
     }
     this.#reports.length = 0;
+    this.#identities.review(this.node);
   }
 
   /** Delivers the messages that have waited for a write. */
   deliver(messages: readonly (PeerMessage | Persisted)[]): void {
     for (const message of messages) this.#route(message);
+    this.carryOut([]);
+  }
+
+  resumeApplying(): void {
+    this.#applyUntilPause();
     this.carryOut([]);
   }
 
@@ -130,17 +154,20 @@ export class Driver {
     this.writes.storeChanges();
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);
+    this.format.tick(this.node);
+    this.replica.tick(this.#settings.tickMs);
   }
 
   /** Call after the requests have seen this turn's answers and results. */
   endTurn(): void {
     if (this.answers.size > 0) this.answers.clear();
     if (this.results.size > 0) this.results.clear();
+    this.copies.endTurn();
     this.#catchUp.review(this.node, this.#report);
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
-    const data = isWanted ? this.replica.save() : this.#saveIfDue();
+    const data = isWanted ? this.format.save() : this.#saveIfDue();
     if (data !== null) this.#takeSnapshot(data);
     this.isSnapshotWanted = false;
   }
@@ -160,13 +187,14 @@ export class Driver {
     switch (effect.type) {
       case "Persist": // its messages wait until it is durable (rule 2)
         this.writes.add(effect);
+        if (O.isSome(effect.snapshot)) this.#unapplied = []; // the snapshot supersedes them
         break;
       case "Send":
         this.#route(effect.message);
         break;
       case "Apply": // the entries are applied in order, and then reported (rule 4)
-        for (const entry of effect.entries) this.#apply(entry);
-        this.#reports.push({ type: "Applied", index: this.applied.index });
+        this.#unapplied = this.#unapplied.length === 0 ? effect.entries : [...this.#unapplied, ...effect.entries];
+        this.#applyUntilPause();
         break;
       case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
         this.replica.restore(effect.snapshot.data);
@@ -205,11 +233,22 @@ export class Driver {
     this.#network.send(message);
   }
 
+  #applyUntilPause(): void {
+    const entries = this.#unapplied;
+    let count = 0;
+    while (count < entries.length && !this.copies.mustPauseApplying()) this.#apply(entries[count++]);
+    this.#unapplied = entries.slice(count);
+    if (count > 0) this.#reports.push({ type: "Applied", index: this.applied.index });
+  }
+
   #apply(entry: Entry): void {
     const [applied, change] = applyEntry(this.applied, entry);
     if (change !== null) this.#reports.push({ type: "ApplyConfChange", change });
     const isCommand = change === null && entry.data.length > 0;
-    this.results.set(entry.index, { entry, reply: isCommand ? this.replica.apply(entry) : undefined });
+    this.results.set(entry.index, {
+      entry,
+      reply: isCommand ? this.copies.reply(this.replica.apply(entry)) : undefined,
+    });
     this.applied = applied;
     this.hasNewState ||= isCommand;
     this.#snapshots.applied(entry);
@@ -218,7 +257,7 @@ export class Driver {
   #saveIfDue(): Bytes | null {
     // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
     const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);
-    return needsLog ? null : this.#snapshots.saveIfDue(this.node, this.replica);
+    return needsLog || this.format.postponesSnapshots ? null : this.#snapshots.saveIfDue(this.node, this.format);
   }
 
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */

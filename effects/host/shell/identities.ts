@@ -7,6 +7,7 @@ import {
   atStart,
   findMismatch,
   type KnownStorages,
+  knowsAllMembers,
   MAX_LISTED_IDS,
   selectFor,
   type StorageIds,
@@ -14,24 +15,28 @@ import {
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { formatIds, MAX_ITEM_LENGTH, newStorageId, parseIds } from "../storage/id_list.ts";
+import type { HostFields } from "../storage/storage.ts";
 import type { Warn } from "./settings.ts";
 
 /** The fields that a host adds to each message. Hosts before 0.16.0 drop them, and send none. */
 export interface Identity {
   readonly storageIds: string;
   readonly isRenewed?: boolean;
+  /** Whether the cluster has switched to exact values. */
+  readonly keepsValues?: boolean;
 }
 
 const MAX_LIST_LENGTH = MAX_LISTED_IDS * MAX_ITEM_LENGTH;
 
 /** An upper bound for the JSON of an `Identity`. */
-export const MAX_IDENTITY_BYTES: number = MAX_LIST_LENGTH + JSON.stringify({ storageIds: "", isRenewed: true }).length;
+export const MAX_IDENTITY_BYTES: number = MAX_LIST_LENGTH +
+  JSON.stringify({ storageIds: "", isRenewed: true, keepsValues: true }).length;
 
 const OTHER_CLUSTER = "Otherwise another cluster sends to this node's address, so correct the addresses there.";
 
-export function identityIn({ isRenewed, storageIds }: Readonly<Record<string, unknown>>): Identity {
+export function identityIn({ isRenewed, keepsValues, storageIds }: Readonly<Record<string, unknown>>): Identity {
   const isList = typeof storageIds === "string" && storageIds.length <= MAX_LIST_LENGTH;
-  return { storageIds: isList ? storageIds : "", isRenewed: isRenewed === true };
+  return { storageIds: isList ? storageIds : "", isRenewed: isRenewed === true, keepsValues: keepsValues === true };
 }
 
 export class Identities {
@@ -39,12 +44,16 @@ export class Identities {
   text: string;
   /** Whether the id of the node's own storage is durable. No message leaves before that. */
   isOwnStored: boolean;
+  /** See value_format.ts. */
+  keepsValues: boolean;
   readonly #warn: Warn;
   /** The members whose storage this host has warned of. */
   readonly #reported = new Set<NodeId>();
   #known: KnownStorages;
 
-  constructor(node: Node, stored: StorageIds, warn: Warn) {
+  constructor(node: Node, { keepsValues, storageIds }: HostFields, warn: Warn) {
+    const stored = parseIds(storageIds);
+    this.keepsValues = keepsValues === true;
     this.#known = atStart(node, stored, newStorageId());
     this.#warn = warn;
     this.text = formatIds(this.#known.ids);
@@ -54,7 +63,8 @@ export class Identities {
   identityFor(node: Node, to: NodeId): Identity {
     const { ids, isRenewed } = this.#known;
     const storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, to)) : this.text;
-    return isRenewed ? { storageIds, isRenewed } : { storageIds };
+    const identity = this.keepsValues ? { storageIds, keepsValues: true } : { storageIds };
+    return isRenewed ? { ...identity, isRenewed } : identity;
   }
 
   /** Whether `node` may handle a message from the node `from`. Warns once for each storage that differs. */
@@ -69,8 +79,14 @@ export class Identities {
   }
 
   /** Call after `node` has handled the message. */
-  learn(node: Node, message: PeerMessage, { storageIds }: Identity): void {
+  learn(node: Node, message: PeerMessage, { keepsValues = false, storageIds }: Identity): void {
+    this.keepsValues ||= keepsValues;
     if (storageIds !== this.text) this.#update(afterMessage(this.#known.ids, node, message, parseIds(storageIds)));
+  }
+
+  /** Call before the requests of a turn resume. */
+  review(node: Node): void {
+    this.keepsValues ||= knowsAllMembers(this.#known.ids, node);
   }
 
   stepped(before: Node, after: Node): void {

@@ -63,7 +63,21 @@ export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
   const index = yield* confirmRead(driver, batch);
   if (E.isLeft(index)) return index;
   while (driver.applied.index < index.right) yield "read applied";
-  return E.right(driver.replica.state);
+  return yield* answerReads(driver, batch);
+}
+
+/** Gives each caller its own copy. Commands may be applied between the copies, which only makes the later ones newer. */
+export function* answerReads({ copies }: Driver, batch: Batch): Procedure<unknown> {
+  for (const request of batch.requests) {
+    while (copies.mustPause()) yield "copy allowed";
+    if (!batch.requests.has(request)) continue;
+    try {
+      request.finish(E.right(copies.read(request.select)));
+    } catch (error) {
+      request.finish(invalid(`The read has thrown: ${reasonOf(error)}`));
+    }
+  }
+  return E.right(undefined);
 }
 
 /** Returns an index that includes every command that was acknowledged before the batch closed. */
@@ -134,7 +148,11 @@ export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
   const { index } = driver.applied;
   batch.phase = "submitted";
   driver.isSnapshotWanted = true;
-  while (driver.writes.storedSnapshot < index) yield "snapshot stored";
+  while (driver.writes.storedSnapshot < index) {
+    yield "snapshot stored";
+    const message = driver.isSnapshotWanted ? null : driver.format.snapshotRefusal;
+    if (message !== null) return E.left({ type: "InvalidRequest", message, mayTakeEffect: false });
+  }
   return E.right(driver.writes.storedSnapshot);
 }
 

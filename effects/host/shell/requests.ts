@@ -14,6 +14,7 @@ import { decodeRequestOptions, type OptionTable } from "../../base/options/decod
 import { NON_NEGATIVE, SIGNAL } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
 import type { HostFailure, HostLeader, HostRequestOptions } from "./api.ts";
+import type { Select } from "./copies.ts";
 import { Deadline, type Limits } from "./deadlines.ts";
 import { failure, FAILURES, invalid, MESSAGES, type Outcome } from "./failures.ts";
 import type { Settings } from "./settings.ts";
@@ -29,7 +30,9 @@ const WAITS = [
   "entry applied",
   "read confirmed",
   "read applied",
+  "copy allowed",
   "snapshot stored",
+  "format decided",
   "term begun",
   "write finished",
   "read forwarded",
@@ -45,10 +48,16 @@ export type Wait = typeof WAITS[number];
 export type Procedure<A> = Generator<Wait, Outcome<A>>;
 
 /** Makes a request, with the command or change that `encode` returns. If `encode` throws, the request is invalid. */
-export type Submit<A> = (options?: HostRequestOptions, encode?: () => Bytes) => Promise<E.Either<HostFailure, A>>;
+export type Submit<A> = (
+  options?: HostRequestOptions,
+  encode?: () => Bytes,
+  select?: Select,
+) => Promise<E.Either<HostFailure, A>>;
 
 export interface Request {
   readonly data: Bytes;
+  /** What a read wants of the state. */
+  readonly select: Select | undefined;
   readonly limits: Limits;
   /** The value of `ticks` when it was made. */
   readonly madeAt: number;
@@ -109,7 +118,7 @@ export class Requests {
   /** Returns a function whose calls share one procedure, until that procedure closes its batch or the batch is full. */
   submitter<A>(procedure: (batch: Batch) => Procedure<unknown>): Submit<A> {
     let batch: Batch | undefined;
-    return (options, encode) => {
+    return (options, encode, select) => {
       const data = this.#validate(options, encode);
       if (E.isLeft(data)) return Promise.resolve(this.#complete(data, "open"));
       if (batch === undefined || !this.#hasRoom(batch, data.right)) {
@@ -125,7 +134,7 @@ export class Requests {
         this.#host.requestTurn();
       }
       if (options?.signal !== undefined) this.#countCall(options.signal);
-      return this.#wait(batch, data.right, this.#deadlineFor(options));
+      return this.#wait(batch, data.right, select, this.#deadlineFor(options));
     };
   }
 
@@ -230,7 +239,7 @@ export class Requests {
     return E.left(sendFailure === earlierFailure ? { type: "Timeout" } : { type: "Timeout", ...sendFailure });
   }
 
-  #wait<A>(batch: Batch, data: Bytes, deadline: Deadline<Request>): ReturnType<Submit<A>> {
+  #wait<A>(batch: Batch, data: Bytes, select: Select | undefined, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (outcome: Outcome<A>): void => {
         if (!request.batch.requests.has(request)) return;
@@ -240,7 +249,7 @@ export class Requests {
         request.batch.onFinish?.(request, outcome);
         resolve(this.#complete(outcome, request.batch.phase));
       };
-      const request: Request = { data, limits: deadline.limits, madeAt: this.ticks, batch, finish };
+      const request: Request = { data, select, limits: deadline.limits, madeAt: this.ticks, batch, finish };
       deadline.add(request);
       this.#joinBatch(request, batch);
     });

@@ -4,8 +4,8 @@ import { O } from "../../../core/fp_ts.ts";
 import { compaction, keepsWholeLog, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Replica } from "../../machine/replica.ts";
 import type { Warn } from "./settings.ts";
+import type { ValueFormat } from "./value_format.ts";
 
 export class Snapshots {
   readonly #every: O.Option<number>;
@@ -33,10 +33,10 @@ export class Snapshots {
   }
 
   /** Returns the data of a snapshot, if one should be taken now. */
-  saveIfDue(node: Node, replica: Replica): Bytes | null {
+  saveIfDue(node: Node, format: ValueFormat): Bytes | null {
     const need = this.#need(node);
-    if (need === "Due") return replica.save();
-    return need === "Early" && !this.#hasFailedEarly ? this.#saveEarly(replica) : null;
+    if (need === "Due") return format.save();
+    return need === "Early" && !this.#hasFailedEarly ? this.#saveEarly(format) : null;
   }
 
   /** Returns the compaction that follows a new snapshot of `bytes`. `node` does not know that snapshot yet. */
@@ -60,9 +60,9 @@ export class Snapshots {
     }, this.#every);
   }
 
-  #saveEarly(replica: Replica): Bytes | null {
+  #saveEarly(format: ValueFormat): Bytes | null {
     try {
-      return replica.save();
+      return format.save();
     } catch (error) {
       // A program whose state cannot be saved must keep running until a snapshot is due.
       this.#hasFailedEarly = true;

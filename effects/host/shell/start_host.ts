@@ -5,7 +5,8 @@
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
 // - network.ts encodes and decodes messages, and parts.ts carries the large ones.
 // - identities.ts recognizes the peers by their storages, and stalls.ts warns if messages have no effect.
-// - replica.ts runs the user's state machine, whose values machine_codecs.ts converts.
+// - effects/machine runs the user's state machine. value_format.ts chooses how its values are written, and copies.ts copies
+//   them for callers.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).
@@ -14,10 +15,12 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { start } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
-import { checkOwner, type HostStorage, ownerOf, recover, storageIdsIn } from "../storage/storage.ts";
+import { checkOwner, type HostStorage, lastHardState, ownerOf, recover } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
-import type { HostLeader, RunningHost, StartHostOptions } from "./api.ts";
+import type { HostLeader, HostRequestOptions, RunningHost, StartHostOptions } from "./api.ts";
 import type { HostMachine } from "../../machine/machine_types.ts";
+import type { Select } from "./copies.ts";
+import { proposerOf } from "./early_commands.ts";
 import * as procedures from "./procedures.ts";
 import { NO_REPLICA, replicaOf } from "../../machine/replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
@@ -73,10 +76,12 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     // An error of `onWarning` stops the host, so the warnings of the start wait until there is one.
     const earlyWarnings: string[] = [];
     let warn: Warn = (text) => earlyWarnings.push(text);
-    const replica = machine === undefined ? NO_REPLICA : replicaOf(machine);
+    const replica = machine === undefined
+      ? NO_REPLICA
+      : replicaOf(machine, (problem) => warn(`has a warning about its machine. ${problem}`));
     stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const stored = await storage.read();
-    const turns = new Turns(settings, replica, recoverNode(settings, stored), storageIdsIn(stored), release);
+    const turns = new Turns(settings, replica, recoverNode(settings, stored), lastHardState(stored), release);
     warn = turns.warn;
     for (const text of earlyWarnings) warn(text);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;
@@ -121,8 +126,9 @@ function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknow
     stopped: turns.stopped,
     receive: (json) => turns.receive(json),
     waitForLeader: (options) => waitForLeader(options),
-    propose: (command, options) => propose(options, () => driver.replica.encode(command)),
-    read: (options) => read(options),
+    propose: proposerOf(settings, driver, requests, propose),
+    read: (first?: HostRequestOptions | Select, options?: HostRequestOptions) =>
+      typeof first === "function" ? read(options, undefined, first) : read(first ?? options),
     takeSnapshot: (options) => takeSnapshot(options),
     // Each of these two has a batch of its own, because a rejection applies to a whole batch.
     changeMembers(wanted, options) {

@@ -4,13 +4,14 @@
 // so no other input can see the node between a step and the effects of that step. `#takeTurn` shows a whole turn, and
 // `#handle` every kind of input. Numbered rules are those of the contract for hosts in docs/reference/reducer.md.
 import { O } from "../../../core/fp_ts.ts";
-import type { StorageIds } from "../../../core/host/storage_ids.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
 import { describeFutileWork } from "../../base/futile_work.ts";
 import { reasonOf } from "../../base/reason.ts";
+import type { HostFields } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
+import { Copies } from "./copies.ts";
 import { Driver } from "./driver.ts";
 import { ForwardingLeader } from "./forwarding/leader.ts";
 import { ForwardingSender } from "./forwarding/sender.ts";
@@ -27,6 +28,8 @@ type Input =
   | Received
   /** A write is durable, and these messages have waited for it. */
   | { readonly type: "Written"; readonly messages: Persist["then"] }
+  /** A pause between copies has ended. */
+  | { readonly type: "Resumed" }
   /** The program has made requests. */
   | { readonly type: "Requested" };
 
@@ -51,12 +54,17 @@ export class Turns {
   #cancelTick: Cancel;
   #isRunning = true;
 
-  /** Starts from the result of the reducer's `start`, and the ids in the storage. Calls `onClosed` once the storage is closed. */
-  constructor(settings: Settings, replica: Replica, [node, outbox]: Step, storedIds: StorageIds, onClosed: () => void) {
+  /** Starts from the result of the reducer's `start`, and the host's own stored fields. Calls `onClosed` once the storage is closed. */
+  constructor(settings: Settings, replica: Replica, [node, outbox]: Step, stored: HostFields, onClosed: () => void) {
     this.#settings = settings;
-    const identities = new Identities(node, storedIds, this.warn);
+    const identities = new Identities(node, stored, this.warn);
     this.#network = new Network(settings, () => this.driver.node, identities, this.warn);
-    this.driver = new Driver(node, replica, settings, this.#network, identities, this.warn);
+    const copies = new Copies(replica, settings, {
+      hasCallers: () => this.requests.bytes > 0,
+      resume: () => this.#accept({ type: "Resumed" }),
+      warn: this.warn,
+    });
+    this.driver = new Driver(node, { copies, identities, network: this.#network, replica, settings, warn: this.warn });
     this.requests = new Requests(settings, {
       leader: () => this.leader,
       sendFailure: () => this.#network.sendFailure,
@@ -90,6 +98,7 @@ export class Turns {
     this.#isRunning = false;
     this.#network.close();
     this.#cancelTick();
+    this.driver.copies.close();
     try {
       this.#reportLeader(O.none);
     } catch (error) {
@@ -145,6 +154,8 @@ export class Turns {
         return this.#network.receivePart(input.message, (received) => this.#accept(received));
       case "Written":
         return this.driver.deliver(input.messages);
+      case "Resumed":
+        return this.driver.resumeApplying();
       case "Requested": // every turn starts the new requests
         return;
     }

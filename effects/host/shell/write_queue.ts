@@ -5,7 +5,7 @@ import { O } from "../../../core/fp_ts.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { encodeWrite, type HostStorage } from "../storage/storage.ts";
+import { encodeWrite, type HostFields, type HostStorage } from "../storage/storage.ts";
 import type { Identities } from "./identities.ts";
 import type { Warn } from "./settings.ts";
 
@@ -22,10 +22,12 @@ const HARD_STATE_ONLY: Persist = {
   then: [],
 };
 
+type StoredIdentities = Pick<Identities, "text" | "isOwnStored" | "keepsValues">;
+
 export class WriteQueue {
   readonly #storage: HostStorage;
   readonly #owner: string;
-  readonly #identities: Pick<Identities, "text" | "isOwnStored">;
+  readonly #identities: StoredIdentities;
   #waiting: Persist[] = [];
   #waitingBytes = 0;
   #inFlight: Promise<unknown> | null = null;
@@ -35,9 +37,9 @@ export class WriteQueue {
   #hardState: HardState;
   /** The hard state of the latest write. */
   #stored: HardState;
-  /** The ids of storages in the latest write. */
-  #storedIds: string;
-  /** Whether the latest write has nothing new but the commit index and those ids, which a restarted node can learn again. */
+  /** The host's own fields in the latest write. */
+  #storedFields: HostFields;
+  /** Whether the latest write has nothing new but the commit index and those fields, which a restarted node can learn again. */
   #hasOnlyCommit = false;
   #isClosing = false;
   /** Whether a write has failed before `close`, and so has stopped the host. */
@@ -48,14 +50,14 @@ export class WriteQueue {
   constructor(
     storage: HostStorage,
     owner: string,
-    identities: Pick<Identities, "text" | "isOwnStored">,
+    identities: StoredIdentities,
     { commit, term, vote }: HardState,
     storedSnapshot: number,
   ) {
     this.#storage = storage;
     this.#owner = owner;
     this.#identities = identities;
-    this.#storedIds = identities.text;
+    this.#storedFields = this.#fields;
     this.#hardState = this.#stored = { term, vote, commit };
     this.storedSnapshot = storedSnapshot;
   }
@@ -80,9 +82,11 @@ export class WriteQueue {
     if (O.isSome(persist.hardState)) this.#hardState = persist.hardState.value;
   }
 
-  /** A new commit index or storage id normally waits for the next write. This requests one, so that an idle node stores it. */
+  /** A new commit index or field of the host normally waits for the next write. This requests one, so that an idle node stores it. */
   storeChanges(): void {
-    const isStored = this.#stored.commit === this.#hardState.commit && this.#storedIds === this.#identities.text;
+    const [{ keepsValues, storageIds }, stored] = [this.#fields, this.#storedFields];
+    const isStored = this.#stored.commit === this.#hardState.commit && storageIds === stored.storageIds &&
+      keepsValues === stored.keepsValues;
     if (!isStored) this.add(HARD_STATE_ONLY);
   }
 
@@ -126,6 +130,10 @@ export class WriteQueue {
     }
   }
 
+  get #fields(): HostFields {
+    return { owner: this.#owner, storageIds: this.#identities.text, keepsValues: this.#identities.keepsValues };
+  }
+
   #takeWaiting(): Persist {
     this.#waitingBytes = 0;
     return mergePersists(this.#hardState, this.#waiting.splice(0));
@@ -134,11 +142,11 @@ export class WriteQueue {
   async #write(persist: Persist): Promise<void> {
     const { term, vote } = this.#stored;
     this.#stored = this.#hardState;
-    this.#storedIds = this.#identities.text;
+    this.#storedFields = this.#fields;
     this.#hasOnlyCommit = persist.entries.length === 0 && O.isNone(persist.snapshot) && this.#stored.term === term &&
       O.toNullable(this.#stored.vote) === O.toNullable(vote);
     try {
-      await this.#storage.write(encodeWrite(persist, this.#owner, this.#storedIds));
+      await this.#storage.write(encodeWrite(persist, this.#storedFields));
     } catch (cause) {
       throw new Error(`A write to the storage failed: ${cause}`, { cause });
     }

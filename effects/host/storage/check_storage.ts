@@ -20,7 +20,7 @@ import {
   type Operation,
   operationsOf,
 } from "./sequences.ts";
-import { encodeWrite, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
+import { encodeWrite, type HostFields, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
 
 const OPTIONS: OptionTable = {
   seed: { name: "an integer", is: Number.isSafeInteger },
@@ -36,8 +36,11 @@ const MAX_SHRINK_ACTIONS = MAX_SHRINK_ATTEMPTS * ACTIONS_PER_SEQUENCE;
 const MAX_REPORTED_STEPS = ACTIONS_PER_SEQUENCE + 2;
 const STEPS_AROUND_OMISSION = 5;
 const MAX_QUOTED_CHARS = 160;
-const OWNER = ownerOf(1, FIRST_VOTERS);
-const STORAGE_IDS = formatIds(new Map(FIRST_VOTERS.map((id) => [id, String(id).padStart(12, "0")])));
+const FIELDS: HostFields = {
+  owner: ownerOf(1, FIRST_VOTERS),
+  storageIds: formatIds(new Map(FIRST_VOTERS.map((id) => [id, String(id).padStart(12, "0")]))),
+  keepsValues: true,
+};
 
 interface Failure {
   /** The operations up to the one that failed. */
@@ -129,7 +132,7 @@ async function perform(
       if (problem !== null) break;
       done.push(operation);
       if (operation === "reopen") problem = await reopen();
-      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, OWNER, STORAGE_IDS)));
+      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, FIELDS)));
     }
     await close();
     return problem === null ? null : { operations: done, problem };
@@ -216,7 +219,7 @@ function findDifference(writes: readonly Persist[], stored: unknown): string | n
 function asOneWrite({ hardState: stored, log, snapshot }: Durable): HostWrite {
   const hardState = O.isSome(stored) ? stored : O.some({ term: 0, vote: O.none, commit: 0 });
   const entries = log.slice(log.first, log.lastIndex);
-  return encodeWrite({ type: "Persist", hardState, snapshot, entries, sync: true, then: [] }, OWNER);
+  return encodeWrite({ type: "Persist", hardState, snapshot, entries, sync: true, then: [] }, FIELDS);
 }
 
 function report({ cause, operations, problem }: Failure): Error {
@@ -233,7 +236,7 @@ function report({ cause, operations, problem }: Failure): Error {
 
 function describeOperation(operation: Operation): string {
   if (operation === "reopen") return "close, reopen and read";
-  const write = encodeWrite(operation, OWNER);
+  const write = encodeWrite(operation, FIELDS);
   const megabytes = new TextEncoder().encode(JSON.stringify(write)).length / 1e6;
   return `write ${describeWrite(write)}${megabytes >= 1 ? ` (${megabytes.toFixed(1)} MB)` : ""}`;
 }
@@ -247,9 +250,11 @@ function describeWrite({ entries, hardState, snapshot }: HostWrite): string {
   return [describeHardState(hardState), ...snapshots, describeEntries(entries)].join(", ");
 }
 
-/** A node does not need the owner or the ids of storages, which the storage of a handwritten host cannot keep. */
+/** A node does not need the other fields, which the storage of a handwritten host cannot keep. */
 function describeHardState(hardState: HostWrite["hardState"] | null): string {
-  return hardState === null ? "no hard state" : quote({ ...hardState, owner: undefined, storageIds: undefined });
+  if (hardState === null) return "no hard state";
+  const { commit, term, vote } = hardState;
+  return quote({ term, vote, commit });
 }
 
 /** For example, "entries 1 to 3 of term 1, entry 4 of term 2". */

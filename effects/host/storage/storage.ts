@@ -2,13 +2,11 @@
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryType, NodeId } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import type { StorageIds } from "../../../core/host/storage_ids.ts";
 import type { Durable } from "../../../core/start.ts";
 import { describeErrors } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
 import { Persist } from "../codecs.ts";
 import { foldPersists } from "../fold_persists.ts";
-import { parseIds } from "./id_list.ts";
 
 /** One atomic write, as plain JSON. Only these three fields need to be stored. `Persist.decode` accepts it too. */
 export interface HostWrite {
@@ -24,6 +22,8 @@ export interface HostWrite {
      * has lost its storage, and a node of another cluster. A host always sets this field.
      */
     readonly storageIds?: string;
+    /** True once all members have run 0.16.0 or later, so that the default codec may write more than plain JSON. */
+    readonly keepsValues?: boolean;
   };
   /** Unless it is null, this write replaces everything that is stored, including all entries. */
   readonly snapshot: null | {
@@ -40,6 +40,9 @@ export interface HostWrite {
     readonly data: string | { readonly base64: string };
   }[];
 }
+
+/** The fields of a hard state that only `startHost` uses. A storage may have dropped or changed them. */
+export type HostFields = Partial<Omit<HostWrite["hardState"], "term" | "vote" | "commit">>;
 
 /** Where one node keeps its votes, its log and its snapshot. Test yours with `checkStorage`. */
 export interface HostStorage {
@@ -72,9 +75,9 @@ export function memoryHostStorage(): HostStorage {
 }
 
 /** The JSON of a `Persist` that has a hard state. Its messages are not part of the stored state. */
-export function encodeWrite(persist: Persist, owner: string, storageIds?: string): HostWrite {
+export function encodeWrite(persist: Persist, fields: HostFields): HostWrite {
   const write = Persist.encode({ ...persist, then: [] }) as HostWrite;
-  return { ...write, hardState: { ...write.hardState, owner, storageIds } };
+  return { ...write, hardState: { ...write.hardState, ...fields } };
 }
 
 /** This text is stored and compared, so it must never change. */
@@ -85,21 +88,17 @@ export function ownerOf(id: NodeId, voters: readonly NodeId[]): string {
 /** Throws if another node has made the last write. Other first voters would form a second cluster with the same terms. */
 export function checkOwner(owner: string, stored: unknown): void {
   const hardState = lastHardState(stored);
-  const found = hardState?.owner ?? owner;
+  const found = hardState.owner ?? owner;
   // In term 0, the node has stored only the id of its storage, so a mistyped option can still be corrected.
-  if (found === owner || hardState?.term === 0) return;
+  if (found === owner || hardState.term === 0) return;
   throw new Error(
     `The storage was written with ${JSON.stringify(found)}, but the options have "${owner}". ` +
       "Pass the same id and first voters at every start, and change the members with changeMembers.",
   );
 }
 
-export function storageIdsIn(stored: unknown): StorageIds {
-  return parseIds(lastHardState(stored)?.storageIds);
-}
-
-function lastHardState(stored: unknown): Partial<HostWrite["hardState"]> | null | undefined {
-  return Array.isArray(stored) ? stored.at(-1)?.hardState : null;
+export function lastHardState(stored: unknown): Partial<HostWrite["hardState"]> {
+  return (Array.isArray(stored) ? stored.at(-1)?.hardState : null) ?? {};
 }
 
 /** Folds the result of `read` into the state from which a node starts, or says why that is impossible. */

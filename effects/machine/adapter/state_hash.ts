@@ -1,11 +1,12 @@
-// Hashes a plain state, or a sample of it, for the marks of `core/marks/`. It ignores what a snapshot need not preserve:
-// the order of keys, fields that are undefined, and the sign of zero.
+// Hashes a state, or a sample of it, for the marks of `core/marks/`. It ignores what healthy replicas of 0.15.0 may differ in:
+// the order of keys, fields that are undefined, the sign of zero, null prototypes, and which objects are shared.
 //
 // Hashes are stored, and compared across releases. Never change a result, not even through a constant: add a kind of mark.
 //
 // A sample hands a budget of values down the tree. A collection with more items than its budget allows picks some of them,
 // and the log index seeds that choice. So all nodes pick the same items, and successive samples pick different ones.
 import { isInstance } from "../../base/realm.ts";
+import { ObjectMap } from "../values/object_map.ts";
 
 /** A sample visits about this many values. A state with no more than these is hashed completely. */
 const SAMPLE_VALUES = 100_000;
@@ -20,18 +21,84 @@ const MAX_DEPTH = 500;
 /** Listing the keys of a large object is the slowest step, so lists of at least this length are reused. */
 const MIN_CACHED_KEYS = 1_000;
 
-const TAG = { null: 1, true: 2, false: 3, number: 4, string: 5, array: 6, object: 7, date: 8, other: 9, omitted: 10 };
+/** Shared objects can unfold to a tree of any size. Beyond this many objects, it is hashed as a graph. */
+const MAX_TREE_OBJECTS = 2 ** 25;
+/** The hash of an object in a graph covers what is within this many steps of it. */
+const GRAPH_ROUNDS = 4;
+
+const TAG = {
+  null: 1,
+  true: 2,
+  false: 3,
+  number: 4,
+  string: 5,
+  array: 6,
+  object: 7,
+  date: 8,
+  other: 9,
+  omitted: 10,
+  undefined: 11,
+  bigint: 12,
+  map: 13,
+  set: 14,
+  bytes: 15,
+  graph: 16,
+};
 
 const FLOAT = new DataView(new ArrayBuffer(8));
 
 type Fields = Readonly<Record<string, unknown>>;
+type Collection = Map<unknown, unknown> | Set<unknown>;
 
-/** Returns null for a state with a cycle, too great a depth or a getter that throws. Its next snapshot reports that. */
-export function hashState(state: unknown, kind: "sample" | "whole", index: number): string | null {
+/**
+ * Sees into every value that the default codec keeps, and into the public fields of instances. It ignores the order of a `Map`
+ * or a `Set` too. Returns null if a getter throws.
+ */
+export function hashValue(state: unknown, kind: "sample" | "whole", index: number): string | null {
   try {
-    const walk = new Walk(mix(0, index));
-    const isComplete = kind === "whole" || walk.budgetAfter(state, SAMPLE_VALUES, 0) >= 0;
-    return (walk.hash(state, isComplete ? Infinity : SAMPLE_VALUES, 0) >>> 0).toString(16);
+    return hashTree(new Walk(mix(0, index), true), state, kind);
+  } catch (error) {
+    return error instanceof NotATree ? orNull(() => hashGraph(state)) : null;
+  }
+}
+
+/** The hash in the marks of 0.15.0, which sees only JSON and dates. Returns null for a cycle, or if a getter throws. */
+export function hashState(state: unknown, kind: "sample" | "whole", index: number): string | null {
+  return orNull(() => hashTree(new Walk(mix(0, index), false), state, kind));
+}
+
+/** The state has a cycle, or is too deep or too large as a tree. That does not depend on which objects are shared. */
+class NotATree extends Error {}
+
+function hashTree(walk: Walk, state: unknown, kind: "sample" | "whole"): string {
+  const isComplete = kind === "whole" || walk.budgetAfter(state, SAMPLE_VALUES, 0) >= 0;
+  return (walk.hash(state, isComplete ? Infinity : SAMPLE_VALUES, 0) >>> 0).toString(16);
+}
+
+/** Each round hashes every object with the last hashes of its members. Equal hashes count once, so sharing has no effect. */
+function hashGraph(root: unknown): string {
+  const objects: object[] = [];
+  const positions = new ObjectMap<number>();
+  let hashes: readonly number[] = [];
+  const hashOfMember = (object: object): number => {
+    const position = positions.get(object);
+    if (position === undefined) positions.add(object, objects.push(object) - 1);
+    return hashes[position ?? -1] ?? 0;
+  };
+  hashOfMember(Object(root));
+  const walk = new Walk(0, true, hashOfMember);
+  for (let round = 0; round < GRAPH_ROUNDS; round++) {
+    const next: number[] = [];
+    for (const object of objects) next.push(walk.hash(object, Infinity, 0)); // the first round also finds the objects
+    hashes = next;
+  }
+  const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
+  return (distinct.reduce(mix, mix(TAG.graph, hashes[0])) >>> 0).toString(16);
+}
+
+function orNull(hash: () => string): string | null {
+  try {
+    return hash();
   } catch {
     return null;
   }
@@ -40,24 +107,41 @@ export function hashState(state: unknown, kind: "sample" | "whole", index: numbe
 /** It blocks the node, so it uses plain loops. */
 class Walk {
   readonly #seed: number;
+  /** False for the hash of 0.15.0. */
+  readonly #isExact: boolean;
+  /** If set, the walk takes the hashes of nested objects from it. */
+  readonly #hashOfMember: ((object: object) => number) | undefined;
   readonly #keys = new Map<Fields, readonly string[]>();
+  /** A sample may reach one large collection many times, for example through a parent in each record. */
+  readonly #picks = new Map<object, Map<number, readonly unknown[]>>();
+  /** The objects from the root to the current one. */
+  readonly #path: object[] = [];
+  #objects = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, isExact: boolean, hashOfMember?: (object: object) => number) {
     this.#seed = seed >>> 0;
+    this.#isExact = isExact;
+    this.#hashOfMember = hashOfMember;
   }
 
   /** Subtracts the values in `value` from `budget`, and stops counting once the result is negative. */
   budgetAfter(value: unknown, budget: number, depth: number): number {
     let left = budget - (isLongString(value) ? Math.ceil(value.length / CHARS_PER_VALUE) : 1);
     if (typeof value !== "object" || value === null) return left;
+    if (this.#isExact && depth >= MAX_DEPTH) return -1;
     checkDepth(depth);
     if (Array.isArray(value)) {
       if (value.length > left) return -1;
       for (let i = 0; i < value.length && left >= 0; i++) left = this.budgetAfter(value[i], left, depth + 1);
-    } else if (isPlain(value)) {
-      const keys = this.#keysOf(value);
+    } else if (this.#isExact && isBinary(value)) {
+      left -= Math.floor(value.byteLength / CHARS_PER_VALUE);
+    } else if (this.#isExact && isCollection(value)) {
+      if (value.size > left) return -1;
+      for (const member of value) if (left >= 0) left = this.budgetAfter(member, left, depth + 1);
+    } else if (this.#isExact || isPlain(value)) {
+      const keys = this.#keysOf(value as Fields);
       for (let i = 0; i < keys.length && left >= 0; i++) {
-        const field = value[keys[i]];
+        const field = (value as Fields)[keys[i]];
         if (field !== undefined) left = this.budgetAfter(field, left, depth + 1);
       }
     }
@@ -68,13 +152,66 @@ class Walk {
     if (typeof value === "string") return this.#hashString(value, budget);
     if (typeof value === "number") return hashNumber(value);
     if (typeof value === "boolean") return value ? TAG.true : TAG.false;
+    if (this.#isExact && typeof value === "bigint") return mix(TAG.bigint, hashChars(value.toString(16), 0, 1));
+    if (this.#isExact && value === undefined) return TAG.undefined;
     if (typeof value !== "object" || value === null) return TAG.null;
     if (budget < 1) return TAG.omitted;
-    checkDepth(depth);
+    if (depth > 0 && this.#hashOfMember !== undefined) return this.#hashOfMember(value);
+    if (!this.#isExact) checkDepth(depth);
+    else if (budget === Infinity) this.#checkTree(value, depth);
+    else if (depth >= MAX_DEPTH) return TAG.omitted;
     if (Array.isArray(value)) return this.#hashArray(value, budget, depth + 1);
     if (isPlain(value)) return this.#hashObject(value, budget, depth + 1);
-    // No snapshot can hold an instance, and its fields may be caches. But `new Date()` is a common mistake.
-    return isInstance(value, Date) ? mix(TAG.date, hashNumber(value.getTime())) : TAG.other;
+    if (isInstance(value, Date)) return mix(TAG.date, hashNumber(value.getTime()));
+    if (!this.#isExact) return TAG.other;
+    if (isBinary(value)) return this.#hashBinary(value, budget);
+    if (isCollection(value)) return this.#hashCollection(value, budget, depth + 1);
+    return this.#hashObject(value as Fields, budget, depth + 1);
+  }
+
+  /** A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth. */
+  #checkTree(object: object, depth: number): void {
+    const isCycle = depth > 0 && this.#path[depth >> 1] === object;
+    this.#path[depth] = object;
+    if (this.#hashOfMember !== undefined) return;
+    if (isCycle || depth >= MAX_DEPTH || ++this.#objects > MAX_TREE_OBJECTS) throw new NotATree();
+  }
+
+  /** Floats are hashed as numbers, because the bits of a NaN depend on the processor. */
+  #hashBinary(binary: ArrayBuffer | ArrayBufferView, budget: number): number {
+    const view = ArrayBuffer.isView(binary) ? binary : new DataView(binary);
+    const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+    const items = isInstance(view, Float32Array) || isInstance(view, Float64Array) ? view : bytes;
+    const stride = Math.max(1, Math.ceil(items.length / (budget * CHARS_PER_VALUE)));
+    // The tag of a `Buffer` is that of a `Uint8Array`, which a browser restores in its place.
+    let hash = mix(TAG.bytes, hashChars(Object.prototype.toString.call(binary), 0, 1));
+    for (let i = this.#seed % stride; i < items.length; i += stride) {
+      hash = items === bytes ? Math.imul(hash ^ items[i], 0x01000193) : mix(hash, hashNumber(items[i]));
+    }
+    return mix(hash, items.length);
+  }
+
+  #hashCollection(collection: Collection, budget: number, depth: number): number {
+    const map = isInstance(collection, Map) ? collection : null;
+    const count = maxItems(budget);
+    const keys = collection.size <= count
+      ? [...collection.keys()]
+      : this.#pick(collection, count, () => [...collection.keys()], (key) => this.#hashShallow(key), () => true);
+    let sharers = 0;
+    for (const key of keys) sharers += Number(needsBudget(key)) + Number(needsBudget(map?.get(key)));
+    let sum = 0;
+    for (const key of keys) {
+      sum = sum + mix(this.hash(key, budget / sharers, depth), this.hash(map?.get(key), budget / sharers, depth)) | 0;
+    }
+    return mix(mix(map === null ? TAG.set : TAG.map, collection.size), sum);
+  }
+
+  /** Ranks a key of a collection by its primitive fields. Ranking by nested values could take exponential time. */
+  #hashShallow(key: unknown): number {
+    if (typeof key !== "object" || key === null || isBinary(key) || isInstance(key, Date)) return this.hash(key, 1, 0);
+    let sum = 0;
+    for (const field of Object.values(key)) if (field !== undefined) sum = sum + this.hash(field, 0, 0) | 0;
+    return sum;
   }
 
   #hashString(text: string, budget: number): number {
@@ -95,7 +232,10 @@ class Walk {
   }
 
   #hashObject(fields: Fields, budget: number, depth: number): number {
-    const keys = this.#pick(fields, maxItems(budget));
+    const [all, count] = [this.#keysOf(fields), maxItems(budget)];
+    const keys = all.length <= count
+      ? all
+      : this.#pick(fields, count, () => all, (key) => hashChars(key, 0, 1), (key) => fields[key] !== undefined);
     let sharers = 1;
     if (budget < Infinity) sharers = keys.reduce((count, key) => count + Number(needsBudget(fields[key])), 0);
     let sum = 0; // A sum does not depend on the order of the keys.
@@ -107,22 +247,31 @@ class Walk {
   }
 
   /**
-   * The `count` defined fields whose keys have the lowest ranks, and any that tie with the last. Counting the defined
+   * The `count` defined members whose keys have the lowest ranks, and any that tie with the last. Counting the defined
    * fields of a large object would take as long as the rest of the sample, so the result does not depend on their number.
    */
-  #pick(fields: Fields, count: number): readonly string[] {
-    const keys = this.#keysOf(fields);
-    if (keys.length <= count) return keys;
+  #pick<Key>(
+    collection: object,
+    count: number,
+    listKeys: () => readonly Key[],
+    hashOf: (key: Key) => number,
+    isDefined: (key: Key) => boolean,
+  ): readonly Key[] {
+    const known = this.#picks.get(collection) ?? new Map<number, readonly unknown[]>();
+    if (known.has(count)) return known.get(count) as readonly Key[];
+    const keys = listKeys();
     // Ranks are uniform, so the first limit admits about twice as many keys as needed.
     for (let limit = 2 ** 32 * 2 * count / keys.length;; limit *= 2) {
-      const admitted: { readonly key: string; readonly rank: number }[] = [];
+      const admitted: { readonly key: Key; readonly rank: number }[] = [];
       for (const key of keys) {
-        const rank = mix(this.#seed, hashChars(key, 0, 1)) >>> 0;
-        if (rank < limit && fields[key] !== undefined) admitted.push({ key, rank });
+        const rank = mix(this.#seed, hashOf(key)) >>> 0;
+        if (rank < limit && isDefined(key)) admitted.push({ key, rank });
       }
       if (admitted.length < count && limit < 2 ** 32) continue;
       const maxRank = admitted.sort((a, b) => a.rank - b.rank).at(count - 1)?.rank ?? Infinity;
-      return admitted.filter(({ rank }) => rank <= maxRank).map(({ key }) => key);
+      const picked = admitted.filter(({ rank }) => rank <= maxRank).map(({ key }) => key);
+      if (keys.length >= MIN_CACHED_KEYS) this.#picks.set(collection, known.set(count, picked));
+      return picked;
     }
   }
 
@@ -136,6 +285,14 @@ class Walk {
 /** How many items of a collection `budget` pays for. It is at least 1. */
 function maxItems(budget: number): number {
   return Math.floor(Math.max(Math.min(budget, VALUES_PER_ITEM), budget / VALUES_PER_ITEM));
+}
+
+function isCollection(value: object): value is Collection {
+  return isInstance(value, Map) || isInstance(value, Set);
+}
+
+function isBinary(value: object): value is ArrayBuffer | ArrayBufferView {
+  return ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer);
 }
 
 function needsBudget(value: unknown): boolean {

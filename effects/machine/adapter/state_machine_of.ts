@@ -1,19 +1,18 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
-import type { Bytes } from "../../../core/entry.ts";
-import { concatBytes } from "../../base/bytes.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
-import { ADAPTER_HOOKS, type AdapterHooks } from "../adapter_hooks.ts";
+import { ADAPTER_HOOKS, type AdapterHooks, type RunningNodeHooks } from "../adapter_hooks.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { Codec, StateMachine } from "../state_machine.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
 import type { HostMachine } from "../machine_types.ts";
 import { logCodec } from "../machine_codecs.ts";
-import { InvalidResult, orThrow, replicaOf } from "../replica.ts";
+import { InvalidResult, replicaOf } from "../replica.ts";
 import { requireMachine } from "../machine_option.ts";
-import { copyData } from "./copy_data.ts";
-import { hashState } from "./state_hash.ts";
-import { commandCodec, optionalJson, replyCodec } from "./value_codecs.ts";
+import { copyData } from "../values/copy.ts";
+import { commandCodec, optionalCodec, plainWhile, replyCodec } from "./node_codecs.ts";
+import { SlicedSnapshots } from "./snapshots.ts";
+import { hashState, hashValue } from "./state_hash.ts";
 
 /**
  * Runs a machine of `startHost` under `startNode` or `simulate`. The result holds one node's state, so call this function
@@ -58,33 +57,37 @@ export function stateMachineOf<
 } {
   requireMachine(machine);
   const { query, withTime } = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION });
-  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>);
-  // Without `query`, the answer is the state.
-  const stateCodec = logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>;
+  let node: RunningNodeHooks | null = null;
+  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>, (problem) => node?.report(problem));
+  const snapshots = new SlicedSnapshots(replica, machine.stateCodec !== undefined);
   let applied = -1;
   const snapshotMethods: Pick<StateMachine<unknown, unknown, unknown, unknown>, "snapshot" | "restore"> = {
-    async *snapshot() {
-      yield replica.save();
-    },
+    snapshot: () => snapshots.take(node),
     async restore(chunks) {
-      const copies: Bytes[] = []; // the node may reuse a chunk's memory
-      for await (const chunk of chunks) copies.push(new Uint8Array(chunk));
-      replica.restore(concatBytes(copies));
+      await snapshots.restore(chunks, node);
       applied = -1;
     },
   };
   const hooks: AdapterHooks = {
     copy: copyData,
     hashState: machine.stateCodec === undefined ? (kind, index) => hashState(replica.state, kind, index) : undefined,
+    hashValue: machine.stateCodec === undefined ? (kind, index) => hashValue(replica.state, kind, index) : undefined,
     snapshotMethods,
+    dependsOnFormat: replica.dependsOnFormat,
+    attach: (running) => void (node = running),
+    tick: replica.tick,
   };
+  const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
   return {
     ...{ [ADAPTER_HOOKS]: hooks }, // The spread keeps it out of the public type.
     codec: {
-      command: commandCodec(machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined),
-      reply: replyCodec(),
-      query: optionalJson(),
-      answer: query === undefined ? stateCodec : optionalJson(),
+      command: plainWhile(() => node?.hasOldMembers() ?? false, commandCodec(givenCodec)),
+      reply: plainWhile(() => node?.hasOldMembersInLog() ?? false, replyCodec<Reply>()),
+      query: optionalCodec("query"),
+      // Without `query`, the answer is the state.
+      answer: query === undefined
+        ? logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>
+        : optionalCodec("answer"),
     },
     // A batch has only the index of its last entry, and nodes batch differently.
     endsBatch: () => true,
@@ -101,19 +104,17 @@ export function stateMachineOf<
         );
       }
       applied = index;
+      snapshots.finishReading();
       const command = withTime === undefined ? commands[0] : withTime(commands[0] as Decoded, time);
       try {
-        return [copyData(replica.applyDecoded(command, index) as Reply)];
+        const reply = replica.applyDecoded(command, index) as Reply;
+        return [Object(reply) === reply ? replica.copy("reply", reply).copy : reply];
       } catch (error) {
         throw error instanceof InvalidResult ? new MachineMisuse(error.message) : error;
       }
     },
-    query(asked) {
-      if (query !== undefined) return copyData(query(replica.state, asked));
-      // Only the machine's codec can copy instances of its classes.
-      if (machine.stateCodec !== undefined) return orThrow("The state", stateCodec.decode(replica.save()));
-      return copyData<unknown>(replica.state) as Answer;
-    },
+    query: (asked) =>
+      (query === undefined ? replica.copyState() : replica.copy("answer", query(replica.state, asked))).copy as Answer,
     ...snapshotMethods,
   };
 }

@@ -31,8 +31,8 @@ export interface Subject extends Given {
   readonly ignoredFields: Set<string>;
 }
 
-/** Whether the compared state is exactly the JSON of its snapshot. */
-export function isComparedAsJson({ machine, view }: Given): boolean {
+/** Whether the compared state is exactly what its snapshot holds. */
+export function isComparedAsStored({ machine, view }: Given): boolean {
   return machine.stateCodec === undefined && view === undefined;
 }
 
@@ -80,7 +80,7 @@ export class Copy {
     return reply;
   }
 
-  /** Whether the state comes from JSON alone, so that every copy starts with the same one. */
+  /** Whether the state comes from the default codec, so that every copy starts with the same one. */
   get isPlain(): boolean {
     return this.#subject.machine.stateCodec === undefined;
   }

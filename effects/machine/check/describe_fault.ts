@@ -159,12 +159,11 @@ function describeCause(given: Given, fault: Fault): string {
         "does not have. Build a new state from the bytes alone, sharing nothing with initial or an earlier result.";
     case "snapshot":
       if (what.type === "differs" && what.difference.expected.startsWith(NULL_PROTOTYPE)) {
-        return 'a snapshot loses the null prototype, so keys such as "constructor" seem to exist afterwards. Use a Map with a stateCodec, or a plain object with Object.hasOwn.';
+        return `${position === 0 ? "the copy of initial" : "a snapshot"} loses the null prototype, so keys such as ` +
+          '"constructor" seem to exist afterwards. Use a Map, or a plain object with Object.hasOwn.';
       }
       return "a snapshot loses or changes something, so a node that restarts or catches up differs from the others. " +
-        (given.machine.stateCodec === undefined ? "" : "The stateCodec must restore every field with its type. ") +
-        "A snapshot makes two objects of one that is in " +
-        "two places, may change the order of keys, and as JSON drops undefined fields and the sign of zero.";
+        (given.machine.stateCodec === undefined ? DEFAULT_CODEC_LOSES : STATE_CODEC_LOSES);
     case "stop":
       return what.type === "throws"
         ? describeThrow(given, position, what.error)
@@ -185,6 +184,12 @@ function describeCause(given: Given, fault: Fault): string {
           "They ran different code, or an apply that used something other than the state and the command.";
   }
 }
+
+const DEFAULT_CODEC_LOSES = "A snapshot keeps only the values of getters, and drops symbol keys, the named fields of " +
+  "arrays, and the link to any object outside the state.";
+const STATE_CODEC_LOSES =
+  "The stateCodec must restore every field with its type. JSON makes two objects of one that is in " +
+  "two places, and drops undefined fields and the sign of zero.";
 
 const KEEP_DECODING = "Keep decoding it as before, and refuse such commands before you propose them.";
 

@@ -3,7 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { capture } from "./capture.ts";
-import { Copy, type Given, isComparedAsJson, type Subject, subjectOf } from "./copy.ts";
+import { Copy, type Given, isComparedAsStored, type Subject, subjectOf } from "./copy.ts";
 import { findDifference } from "./difference.ts";
 import type { Fault } from "./find_fault.ts";
 import { compare, isOfReply, type Mismatch, REFERENCE_SETTING, restoredCopy } from "./runs.ts";
@@ -124,7 +124,7 @@ class Releases {
    */
   followField(known: Mismatch): Mismatch {
     const subjects = [this.#previous, this.#next];
-    const arePlain = subjects.every(isComparedAsJson);
+    const arePlain = subjects.every(isComparedAsStored);
     if (known.what.type !== "differs" || known.what.difference.keys === null || !arePlain) return known;
     const { keys, path } = known.what.difference;
     const copies = subjects.map((subject) => new Copy(subject, REFERENCE_SETTING));

@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
-import { type Checkpoint, Copy, isComparedAsJson, type Subject, UnreadableState } from "./copy.ts";
+import { type Checkpoint, Copy, isComparedAsStored, type Subject, UnreadableState } from "./copy.ts";
 import type { Difference } from "./difference.ts";
 import { Environment, type Setting } from "./environment.ts";
 import { Shapes } from "./shapes.ts";
@@ -109,10 +109,10 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
   return traceTo(end, null);
 }
 
-/** A node's snapshot in plain JSON is a checkpoint as it is. Few checks need its state, so that is captured on demand. */
+/** A node's snapshot of the default codec is a checkpoint as it is. Few checks need its state, so that is captured on demand. */
 function storedCheckpoint(subject: Subject): Checkpoint | null {
   const { snapshots, start } = subject.history;
-  if (!start?.data.length || snapshots.size > 0 || !isComparedAsJson(subject)) return null;
+  if (!start?.data.length || snapshots.size > 0 || !isComparedAsStored(subject)) return null;
   let seen: Capture | undefined;
   return {
     snapshot: start.data,

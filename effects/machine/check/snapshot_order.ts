@@ -2,10 +2,11 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../base/bytes.ts";
+import { parseJson } from "../../base/parse_json.ts";
 
 /** The value of a snapshot in JSON, so that a difference has a path. Any other snapshot stays bytes. */
 export function readable(data: Bytes): unknown {
-  return E.getOrElse((): unknown => data)(E.tryCatch(() => JSON.parse(new TextDecoder().decode(data)), String));
+  return E.getOrElse((): unknown => data)(E.tryCatch(() => parseJson(new TextDecoder().decode(data)), String));
 }
 
 /** Whether two snapshots differ only in order. In JSON, each value must also keep its field. */

@@ -4,7 +4,7 @@ import { listInWords } from "../../base/words.ts";
 import { logCodec } from "../machine_codecs.ts";
 import { orThrow } from "../replica.ts";
 import { capture } from "./capture.ts";
-import { Copy, isComparedAsJson, type Subject } from "./copy.ts";
+import { Copy, isComparedAsStored, type Subject } from "./copy.ts";
 import { RELEASE_ADVICE } from "./describe_fault.ts";
 import { findDifference } from "./difference.ts";
 import { findLackingField } from "./recorded.ts";
@@ -18,8 +18,10 @@ export function warningsOf(subject: Subject, trace: Trace): string[] {
 
 export function changesState(subject: Subject, { checkpoints }: Trace): boolean {
   const [first, ...later] = checkpoints.values();
-  // This spares a large state the comparison, because equal states have JSON of equal length.
-  if (isComparedAsJson(subject) && later.some(({ snapshot }) => snapshot.length !== first.snapshot.length)) return true;
+  // This spares a large state the comparison, because a snapshot's length changes only with the state.
+  if (isComparedAsStored(subject) && later.some(({ snapshot }) => snapshot.length !== first.snapshot.length)) {
+    return true;
+  }
   return later.some(({ seen, snapshot }) =>
     findDifference(first.seen.root, seen.root) !== null || (seen.mayHideData && !equalBytes(first.snapshot, snapshot))
   );

@@ -1,7 +1,7 @@
 // Tests a state machine on given commands, on those of a message log, or on a node's history. The runs that find a fault
 // are in `effects/machine/check/`; start at `check_history.ts`.
 import type { Bytes } from "../../../core/entry.ts";
-import { copyData } from "../../machine/adapter/copy_data.ts";
+import { copyData } from "../../machine/values/copy.ts";
 import { checkHistory } from "../../machine/check/check_history.ts";
 import type { Given } from "../../machine/check/copy.ts";
 import type { History, LoggedCommand } from "../../machine/check/history.ts";

@@ -117,9 +117,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ProposeError, Reply>> {
-    const { writeQueue, requests } = this.#node;
+    const { earlyCommands, requests } = this.#node;
     try {
-      return writeQueue.addCommand(command, this.#decode(options), requests.reply);
+      return earlyCommands.propose(command, this.#decode(options));
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }

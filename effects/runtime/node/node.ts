@@ -74,6 +74,9 @@ import type { SystemState } from "./state/system_state.ts";
 import { PauseDetector, Ticker } from "./state/ticker.ts";
 import { ClusterClock, ExpiryBarrier, Stamping } from "./requests/time.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
+import { EarlyCommands } from "./requests/early_commands.ts";
+import { hooksForAdapter } from "./replica/adapter.ts";
+import { type AdapterHooks, adapterHooksOf } from "../../machine/adapter_hooks.ts";
 import { Writes } from "./requests/writes.ts";
 import { bindContext } from "../../base/async_context.ts";
 
@@ -133,6 +136,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly requests: Requests;
   readonly #arrivals: Arrivals;
   readonly writeQueue: WriteQueue<Command, Reply>;
+  readonly earlyCommands: EarlyCommands<Command, Reply>;
+  /** Undefined unless the state machine is one of `stateMachineOf`. */
+  readonly #adapter: AdapterHooks | undefined;
   readonly writes: Writes<Command, Reply>;
   readonly lease: LeaseClock;
   readonly #promises: PromiseRecord;
@@ -205,6 +211,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
     }
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
+    this.#adapter = adapterHooksOf(machine);
+    this.#adapter?.attach(hooksForAdapter({ ...context, applier, cluster }));
     const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands, machine });
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
@@ -237,6 +245,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const requests = this.requests = new Requests({ ...context, clients });
     const arrivals = this.#arrivals = new Arrivals(() => this.#arrivalAt(time.best()), tickMs);
     const queue = this.writeQueue = new WriteQueue({ ...context, arrivals, disk, machine, requests });
+    this.earlyCommands = new EarlyCommands({ ...context, cluster, machine, queue, requests });
     const writes = this.writes = new Writes({
       ...context,
       ...{ cluster, disk, machine, persistence, probes, queue, requests, rpc, stamping },
@@ -530,6 +539,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#marks.reconfigured();
     this.network.updateAddresses();
     this.cluster.recordChanged();
+    this.earlyCommands.review();
     this.changeRequests.reconfigured();
     if (!system.changedMembership) return;
     this.forming.view.syncRoster();
@@ -569,6 +579,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
       const { now } = instant;
       this.requests.noteLeader(now);
+      this.earlyCommands.review();
       this.writes.expire(now);
       this.reads.expire(now);
       this.transfers.expire(now);
@@ -582,6 +593,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.compaction.tick();
       }
       this.snapshots.room.tick();
+      this.#adapter?.tick(this.settings.tickMs);
       this.#marks.tick();
       this.integrity.tick();
 

@@ -1,5 +1,9 @@
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
-import { hashState } from "../../../effects/machine/adapter/state_hash.ts";
+import { hashState, hashValue } from "../../../effects/machine/adapter/state_hash.ts";
+import { logCodec } from "../../../effects/machine/machine_codecs.ts";
+import { right } from "../../support/either.ts";
+import { drawGraph } from "../values/graphs.ts";
+import { SAMPLE } from "../values/sample.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
@@ -95,4 +99,52 @@ releaseTest("samples of a large state differ from index to index, and each visit
     assertGreater(visits, 1_000);
     assertLess(visits, 100_000);
   }
+});
+
+Deno.test("the exact hash sees into every value that the codec keeps", () => {
+  const kinds: readonly ((n: number) => unknown)[] = [
+    (n) => new Map([["a", { n }]]),
+    (n) => new Map([[{ n }, 1]]),
+    (n) => new Set([n]),
+    (n) => BigInt(n) << 70n,
+    (n) => Uint8Array.of(1, n),
+    (n) => Float64Array.of(n),
+    (n) => new Date(n),
+    (n) => [[null], [undefined]][n],
+    (n) => ({ list: Array.from({ length: 300 }).reduce((next) => ({ next }), { n }) }),
+    (n) => {
+      const parent: Record<string, unknown> = {};
+      return Object.assign(parent, { children: [{ parent, n }] });
+    },
+  ];
+  for (const kind of ["sample", "whole"] as const) {
+    const hashes = kinds.flatMap((create) => [0, 1].map((n) => hashValue({ value: create(n) }, kind, 7)));
+    assertEquals(new Set(hashes.filter((hash) => hash !== null)).size, 2 * kinds.length, `${hashes}`);
+  }
+  const chain = (n: number): unknown => Array.from({ length: 2_000 }).reduce((next) => ({ next }), { n });
+  assertEquals(new Set([0, 1].map((n) => hashValue(chain(n), "whole", 7))).size, 2);
+});
+
+Deno.test("the exact hash is the same after a restore, and ignores order, sharing and undefined fields", () => {
+  const codec = logCodec<unknown>("stateCodec", undefined);
+  const stateOf = (isOther: boolean, size: number): unknown => {
+    const [root, tags]: Record<string, unknown>[] = [{}, { list: [0] }];
+    const numbers = Array.from({ length: size }, (_, n) => isOther ? size - 1 - n : n);
+    const rowOf = (n: number) => isOther ? { tags: { list: [-0] }, root, n, none: undefined } : { n, root, tags };
+    return Object.assign(root, { rows: new Map(numbers.map((n) => [n, rowOf(n)])), set: new Set(numbers.map(rowOf)) });
+  };
+  for (const kind of ["sample", "whole"] as const) {
+    for (const size of [3, times(20_000, 1_200)]) {
+      assertEquals(hashValue(stateOf(true, size), kind, 7), hashValue(stateOf(false, size), kind, 7) ?? "none");
+    }
+    for (let seed = 1; seed <= times(1_000, 20); seed++) {
+      const value = drawGraph(seededRandom(seed), 40);
+      const restored = right(codec.decode(codec.encode(value)));
+      assertEquals(hashValue(restored, kind, seed), hashValue(value, kind, seed) ?? "none", `seed ${seed}`);
+    }
+  }
+});
+
+Deno.test("the exact hash of the stored sample never changes", () => {
+  assertEquals([hashValue(SAMPLE, "sample", 7), hashValue(SAMPLE, "whole", 7)], ["893d77e", "f776c04c"]);
 });

@@ -84,8 +84,8 @@ Deno.test("stateMachineOf copies built-in values and cycles, and shares other in
   assertStrictEquals(copy.instance, reply.instance);
 });
 
-Deno.test("a retry after a snapshot gets the first reply, or Unknown if JSON cannot hold it", async () => {
-  const [kept, lost] = [[undefined, null, "", { a: [1] }], [NaN, 1n, new Map(), [undefined], () => 1]];
+Deno.test("a retry after a snapshot gets the first reply, or Unknown if no codec can hold it", async () => {
+  const [kept, lost] = [[undefined, null, "", { a: [1] }, NaN, 1n, new Map(), [undefined]], [/a/, () => 1]];
   const replies: unknown[] = [...kept, ...lost];
   const machine: HostMachine<number, number, unknown> = { initial: 0, apply: (count, i) => [count + 1, replies[i]] };
   const disk = raft.memoryDisk();
@@ -113,7 +113,7 @@ Deno.test("the codec of stateMachineOf serves remote clients, and a commandCodec
     assertEquals((await fetch("http://localhost/propose", { method: "POST", body: "null" })).status, 400);
     const client = connect({ nodes: ["http://localhost"], codec, fetch, clock });
     assertEquals(await client.propose(1), E.right(undefined));
-    assertEquals(left(await client.propose(2)).type, "Unknown");
+    assertEquals(await client.propose(2), E.right(new Set([1, 2])));
     assertEquals(await client.read(null), E.right(new Set([1, 2])));
     for await (const event of client.watch({ after: 0 })) {
       assertEquals(event.type === "Applied" && event.command, 1);
@@ -141,11 +141,11 @@ Deno.test("stateMachineOf restores a snapshot of no bytes, and one of several ch
   }
 });
 
-Deno.test("a node refuses a command that JSON would change, or that its codec does not decode", async () => {
+Deno.test("a node refuses a command that cannot be kept, or that its codec does not decode", async () => {
   const bare = { ...jsonOf<number>(), decode: () => JSON.parse("1") };
   for (const commandCodec of [undefined, raft.jsonCodec(t.number), bare]) {
     await onNode(stateMachineOf({ ...LIST, commandCodec }), async (node) => {
-      assertEquals(left(await node.propose(NaN)).type, "Rejected");
+      assertEquals(left(await node.propose(Symbol() as never)).type, "Rejected");
     });
   }
 });
@@ -173,7 +173,7 @@ Deno.test("stateMachineOf refuses what it cannot run", () => {
     [LIST, { due: () => 0 }, "Unknown option `due`"],
     [LIST, { query: "all" }, "`query` must be a function"],
     [LIST, { withTime: true }, "`withTime` must be a function"],
-    [{ ...LIST, initial: new Map() }, {}, "give the machine a stateCodec"],
+    [{ ...LIST, initial: new WeakMap() }, {}, "give the machine a stateCodec"],
     [{ ...LIST, stateCodec: { encode: String, decode: E.right } }, {}, "must return a Uint8Array"],
   ];
   for (const [machine, options, message] of refusals) {

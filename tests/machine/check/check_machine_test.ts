@@ -122,7 +122,7 @@ Deno.test("checkMachine refuses a call that would check nothing", () => {
     [machine, { commands: "put" }, "`commands` must be an array"],
     [machine, { log: Promise.resolve("") }, "Await it first"],
     [machine, { commands, view: "sum" }, "`view` must be a function"],
-    [machine, { commands: [1, new Date(0)] }, "A host would refuse commands[1]: JSON cannot hold an instance of Date"],
+    [machine, { commands: [1, /a/] }, "A host would refuse commands[1]: command is an instance of RegExp"],
     [undefined, { commands }, "`machine` must be an object"],
   ];
   for (const [given, options, message] of refusals) {

@@ -65,9 +65,9 @@ const VERDICTS: Readonly<Record<string, readonly [Machine, options: object, verd
   "a clock": [faultyAt(3, () => Date.now()), { withTime }, /^fails.*entry 106, .*time: 8000\}.*state\.k3 .*Date\.now/],
   "a throw": [faultyAt(3, crash), { withTime }, /^fails.*entry 106, .*SyntaxError.*If that release has applied it/],
   "a forgotten withTime": [
-    storing((one) => timeOf(one) + 1),
+    storing((one) => timeOf(one).toFixed()),
     {},
-    /^fails.*entry 100.*NaN.*pass the same function.*Likely cause/,
+    /^fails.*entry 100.*TypeError.*pass the same function.*Likely cause/,
   ],
   "a clock in withTime": [
     storing(timeOf),

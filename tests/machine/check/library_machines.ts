@@ -230,7 +230,7 @@ export const VERDICTS: Readonly<Record<string, readonly [create: () => Machine, 
     /^warns.*commandCodec changes a result.*state\.k\d is 0 with it/,
   ],
   "a commandCodec that drops a needed field": [
-    () => ({ ...storing(({ n }) => n + 1), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
+    () => ({ ...storing(({ n }) => n.toFixed()), commandCodec: jsonOf(({ key, op }) => ({ key, op })) }),
     /^fails.*commandCodec also changes command\.n from \d+ to missing/,
   ],
   "a commandCodec that drops an unused field": [

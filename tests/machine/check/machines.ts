@@ -224,29 +224,19 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
     () => withLiveMap((map) => map.clear(), (map, { key, n }) => map.set(key, n)),
     DECODE,
   ],
-  "has one object in two places": [
+  "has one object in two places, and a codec of JSON": [
     () =>
       inPlace<any>({ byKey: {}, all: [] }, (state, { key, n }) => {
         if (state.byKey[key] === undefined) state.all.push(state.byKey[key] = { total: 0 });
         else state.byKey[key].total += n;
-      }),
+      }, jsonOf()),
     SNAPSHOT,
     /state\.all\[\d\]\.total is \d+ without a snapshot, and 0 after a restore/,
   ],
-  "creates an object with a null prototype": [() => storing(() => Object.create(null)), /loses the null prototype/],
   "starts with a null prototype": [
     () => ({ ...storing(() => 1), initial: Object.create(null) }),
     /in its initial state/,
     /null prototype/,
-  ],
-  "counts undefined fields": [
-    () => inPlace<any>({}, (state, { key }) => (state[key] = undefined, Object.keys(state).length)),
-    SNAPSHOT,
-  ],
-  "divides by a negative zero": [
-    () => inPlace({ x: 1 }, (state, { n }) => [1 / state.x, state.x = -0 * n][0]),
-    SNAPSHOT,
-    /-Infinity/,
   ],
   "has a codec that turns a Date into a string": [
     () => storing(({ n }) => new Date(n), jsonOf()),
@@ -315,12 +305,15 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
     () => storing(() => 1, { encode: JSON.stringify, decode: (text: any) => E.right(JSON.parse(text)) } as any),
     /stateCodec\.encode must return a Uint8Array/,
   ],
-  "stores a Map without a codec": [
-    () => storing(() => new Map()),
-    /JSON cannot hold an instance of Map/,
+  "stores an instance without a codec": [
+    () => storing(() => new Ledger()),
+    /state\.k\d is an instance of Ledger/,
     /stateCodec cannot hold/,
   ],
-  "starts with a Map without a codec": [() => inPlace(new Map(), () => null), /in its initial state: JSON cannot hold/],
+  "starts with an instance without a codec": [
+    () => inPlace(new Ledger(), () => null),
+    /in its initial state: state is an/,
+  ],
   "throws for a missing key": [
     () => inPlace<any>({}, (state, { key, op }) => op === "get" ? state[key].n : null),
     /It throws TypeError/,
@@ -366,6 +359,15 @@ export const CORRECT: Readonly<Record<string, () => Machine>> = {
   },
   "sets fields to undefined and to a negative zero": () => storing(({ n }) => ({ owner: undefined, balance: -0 * n })),
   "shares an object that it never updates": () => ((shared) => storing(() => shared))({ role: "guest" }),
+  "depends on values that JSON would change": () =>
+    inPlace<any>({ all: [], zero: 1 }, (state, { key, n }) => {
+      state.byKey ??= Object.create(null);
+      if (!(key in state.byKey)) {
+        state.all.push(state.byKey[key] = { total: 0n, none: undefined, at: new Set([new Date(n)]) });
+      }
+      state.byKey[key].total += BigInt(n);
+      return [state.all[0].total, Object.keys(state.all[0]).length, 1 / state.zero, state.zero = -0 * n];
+    }),
   "has a Map": () =>
     inPlace(
       new Map<string, number>(),

@@ -20,7 +20,7 @@ import { randomName, systemRandom } from "../../../base/random/random.ts";
 import type { Driver } from "../driver.ts";
 import { FAILURES } from "../failures.ts";
 import type { Network } from "../network.ts";
-import { append, read } from "../procedures.ts";
+import { answerReads, append, read } from "../procedures.ts";
 import { type Batch, finishAll, type Procedure, type Request, type Requests } from "../requests.ts";
 import type { Settings } from "../settings.ts";
 import { Shedder } from "./shedder.ts";
@@ -75,7 +75,7 @@ export class ForwardingSender {
         this.#give({ type: "Read", view, ticket: batch.ticket });
         do yield "read forwarded"; while (this.#state.reading?.ticket === batch.ticket);
         this.#unregister(batch);
-        if (submission.readIndex !== undefined) return yield* this.#stateAt(submission.readIndex);
+        if (submission.readIndex !== undefined) return yield* this.#answerAt(batch, submission.readIndex);
       } else {
         yield "reads sendable";
       }
@@ -143,12 +143,12 @@ export class ForwardingSender {
     return true;
   }
 
-  *#stateAt(index: number): Procedure<unknown> {
+  *#answerAt(batch: Batch, index: number): Procedure<unknown> {
     while (this.#driver.applied.index < index) {
       if (routeOf(this.#driver.view, this.#state) === "Removed") return FAILURES.Removed;
       yield "read applied";
     }
-    return E.right(this.#driver.replica.state);
+    return yield* answerReads(this.#driver, batch);
   }
 
   #register(batch: Batch): Submission {

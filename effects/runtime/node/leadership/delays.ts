@@ -30,12 +30,13 @@ export class Delays {
 
   /** `awakeMs` is the time without pauses (`PauseDetector`). */
   tick(awakeMs: number): void {
-    const { applier: { index }, engine: { node: { commit, log, stable } }, persistence } = this.#parts;
+    const { applier: { index, isHeld }, engine: { node: { commit, log, stable } }, persistence } = this.#parts;
     const hasAdvanced = index !== this.#applied;
     this.#applied = index;
     this.isRestoring = index < log.snapshot.index;
-    if (hasAdvanced || index >= commit || this.isRestoring) this.#unappliedSince = awakeMs;
-    if (hasAdvanced || index >= Math.min(commit, stable)) this.#applyingSince = awakeMs;
+    // Every node pauses for its snapshots, so another leader would be no faster.
+    if (hasAdvanced || isHeld || index >= commit || this.isRestoring) this.#unappliedSince = awakeMs;
+    if (hasAdvanced || isHeld || index >= Math.min(commit, stable)) this.#applyingSince = awakeMs;
     this.syncingMs = persistence.syncingMs;
     this.unappliedMs = awakeMs - this.#unappliedSince;
     this.applyingMs = awakeMs - this.#applyingSince;

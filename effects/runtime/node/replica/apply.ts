@@ -40,7 +40,7 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
 /** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
 export type ApplyProgress = Pick<
   Applier<never, never, never, never>,
-  "index" | "dequeued" | "time" | "corruption" | "backlogBytes" | "due"
+  "index" | "isHeld" | "dequeued" | "time" | "corruption" | "backlogBytes" | "due"
 >;
 
 /** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
@@ -86,6 +86,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** The rest of the replay's check, which has at least one index, or null. */
   #replay: ReplayCheck | null = null;
   #busy = false;
+  #holds = 0;
   #stopped = false;
   #index: number;
   #time: number;
@@ -208,6 +209,21 @@ export class Applier<Command, Reply, Query, Answer> {
     this.flush();
   }
 
+  /** Whether applying waits for a snapshot to be encoded. */
+  get isHeld(): boolean {
+    return this.#holds > 0;
+  }
+
+  /** Begins no batch and no restore until the returned function is called. Queries continue. */
+  hold(): () => void {
+    this.#holds++;
+    return () => {
+      this.#holds--;
+      this.flush();
+      this.#parts.engine.wake();
+    };
+  }
+
   /** Stops applying. Resolves when the batch in progress has finished. */
   stop(): Promise<void> {
     this.#stopped = true;
@@ -231,7 +247,7 @@ export class Applier<Command, Reply, Query, Answer> {
         if (replay?.indexes[0] === this.#index) return this.#wait(this.#check(replay));
         for (const work of replay === null ? this.#atRest.splice(0) : []) work();
         const step = this.#nextStep();
-        if (step === null) return;
+        if (step === null || this.isHeld) return;
         if (this.#slice.isOver) return this.#wait(this.#slice.pause());
         this.#gate.close();
         const pending = this.#gate.drained() ?? this.#process(step);

@@ -127,6 +127,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       time: null,
     };
     this.#newest.set(id, watched);
+    const hooks = adapterHooksOf(machine);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
@@ -139,7 +140,8 @@ export class Replicas<Command, Reply, Query, Answer> {
       mayGrow: machine.mayGrow?.bind(machine),
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
-      ...{ [ADAPTER_HOOKS]: adapterHooksOf(machine) },
+      // No simulated member is old, and a node that holds a command back copies it, which would lose its operation number.
+      ...{ [ADAPTER_HOOKS]: hooks && { ...hooks, dependsOnFormat: () => false } },
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#bestDeadline(watched, due);

@@ -1,0 +1,94 @@
+// The codecs that keep values exactly, and their variants for members and clients that read only plain JSON.
+import type * as t from "io-ts";
+import type { Bytes } from "../../../core/entry.ts";
+import { E } from "../../../core/fp_ts.ts";
+import { reasonOf } from "../../base/reason.ts";
+import { describeErrors } from "../../json/errors.ts";
+import type { Codec } from "../state_machine.ts";
+import { decodeValue } from "./decode.ts";
+import { encodeValue, type Encoding } from "./encode.ts";
+import { isTagged } from "./format.ts";
+import { encodePlainJson } from "./plain_json.ts";
+import { isDeeperThan } from "./unkept.ts";
+
+/** A symbol of the registry, because a client and its codec may come from different bundles. */
+const PLAIN_JSON: unique symbol = Symbol.for("raftfold.plainJson");
+
+/** Validation is recursive, and the stack differs between nodes. A command that one has accepted must not overflow another's. */
+const MAX_VALIDATED_DEPTH = 500;
+
+const UNTIL_UPGRADED = "Other values are kept once every member is known to run 0.16.0 or later.";
+
+/** The variant of `codec` that writes what 0.15.0 wrote. That is `codec` itself, unless it is one that keeps values. */
+export function plainJsonOf<A>(codec: Codec<A>): Codec<A> {
+  return Reflect.get(codec, PLAIN_JSON) ?? codec;
+}
+
+/** Applies `wrap` to `codec` and to its variant for plain JSON, if it has one. */
+export function wrapCodec<A, B>(codec: Codec<A>, wrap: (codec: Codec<A>) => Codec<B>): Codec<B> {
+  const plain = plainJsonOf(codec);
+  return plain === codec ? wrap(codec) : Object.assign(wrap(codec), { [PLAIN_JSON]: wrap(plain) });
+}
+
+/** The codec of a machine that has none of its own. Its `mediaType` holds for the plain values that JSON keeps. */
+export function defaultCodec<A>(encoding: Encoding): Codec<A> {
+  const exact: Codec<A> = {
+    mediaType: "application/json",
+    encode: (value) => encodeValue(value, encoding),
+    decode,
+  };
+  const plain: Codec<A> = {
+    ...exact,
+    encode(value) {
+      try {
+        return encodePlainJson(value, UNTIL_UPGRADED);
+      } catch (error) {
+        exact.encode(value); // if no upgrade would help, its error is the one to report
+        throw error;
+      }
+    },
+  };
+  return Object.assign(exact, { [PLAIN_JSON]: plain });
+}
+
+function decode<A>(data: Bytes): E.Either<string, A> {
+  try { // `E.tryCatch` would allocate a closure for every command on every node
+    return E.right(decodeValue(data) as A);
+  } catch (error) {
+    return E.left(reasonOf(error));
+  }
+}
+
+/**
+ * Creates a codec that checks an io-ts type, and keeps a `bigint`, `Date`, `Map`, `Set` and the other values that a machine
+ * without codecs keeps. It reads the commands that such a machine has logged, and those of `jsonCodec(type)`.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import * as t from "io-ts";
+ * import { valueCodec } from "@raftfold/raftfold";
+ *
+ * const codec = valueCodec(t.type({ cents: t.bigint }));
+ * assertEquals(codec.decode(codec.encode({ cents: 5n })), E.right({ cents: 5n }));
+ * ```
+ *
+ * @category State machines
+ */
+export function valueCodec<A>(type: t.Type<A, unknown>): Codec<A> {
+  const unchecked = defaultCodec<unknown>({ name: "value", advice: "Let the type's encode convert it." });
+  return wrapCodec(unchecked, (codec): Codec<A> => ({
+    mediaType: codec.mediaType,
+    encode(value) {
+      const output = type.encode(value);
+      const data = codec.encode(output);
+      const mayBeDeep = isTagged(data) || codec !== unchecked;
+      if (!mayBeDeep || !isDeeperThan(MAX_VALIDATED_DEPTH, output)) return data;
+      throw new RangeError(`A value must be nested at most ${MAX_VALIDATED_DEPTH} levels deep.`);
+    },
+    decode(data) {
+      const parsed = codec.decode(data);
+      return E.isLeft(parsed) ? parsed : E.mapLeft(describeErrors)(type.decode(parsed.right));
+    },
+  }));
+}

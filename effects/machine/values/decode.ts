@@ -1,0 +1,196 @@
+// Reads a value in the format of format.ts. The bytes may come from a remote client, so time and memory are linear in their
+// length, and the depth of the stack is bounded.
+import type { Bytes } from "../../../core/entry.ts";
+import { concatBytes, fromBase64 } from "../../base/bytes.ts";
+import { parseJson } from "../../base/parse_json.ts";
+import { isInstance } from "../../base/realm.ts";
+import { HEADER, isTagged, isViewKind, MAX_LINE_DEPTH, TAG, VIEWS } from "./format.ts";
+
+const NEWLINE = 0x0a;
+const MAX_ARRAY_LENGTH = 2 ** 32 - 1;
+const MAX_DENSE_HOLES = 16;
+const OWN_FIELD = { configurable: true, enumerable: true, writable: true };
+
+/** It always gets whole lines, so no character is split. */
+const DECODER = new TextDecoder();
+
+/** Throws if `data` is invalid. The error does not quote it. */
+export function decodeValue(data: Bytes): unknown {
+  if (!isTagged(data)) return parseLine(data);
+  const decoder = new ValueDecoder();
+  decoder.write(data);
+  return decoder.end();
+}
+
+/** Like `decodeValue`, for chunks of any size. The checksums of the storage, and not this format, detect missing lines. */
+export class ValueDecoder {
+  readonly #unpacker = new Unpacker();
+  /** The start of the current line, or all plain JSON so far. */
+  #pending: Bytes[] = [];
+  #isTagged: boolean | null = null;
+  #hasHeader = false;
+
+  /** Does not keep `chunk`. */
+  write(chunk: Bytes): void {
+    if (chunk.length === 0) return;
+    this.#isTagged ??= isTagged(chunk);
+    let start = 0;
+    for (let end; this.#isTagged && (end = chunk.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
+      const last = chunk.subarray(start, end + 1);
+      this.#readLine(this.#pending.length === 0 ? last : concatBytes([...this.#pending.splice(0), last]));
+    }
+    if (start < chunk.length) this.#pending.push(new Uint8Array(chunk.subarray(start)));
+  }
+
+  end(): unknown {
+    if (!this.#isTagged) return parseLine(concatBytes(this.#pending));
+    if (this.#pending.length > 0) throw invalid("it is truncated");
+    return this.#unpacker.result();
+  }
+
+  #readLine(line: Bytes): void {
+    if (this.#hasHeader) return this.#unpacker.read(parseLine(line));
+    if (DECODER.decode(line) !== HEADER) throw invalid("it has an unknown format");
+    this.#hasHeader = true;
+  }
+}
+
+function parseLine(line: Bytes): unknown {
+  const text = DECODER.decode(line);
+  try {
+    return parseJson(text);
+  } catch {
+    throw invalid("it is not JSON"); // the parser's message would quote the data
+  }
+}
+
+function invalid(why: string): SyntaxError {
+  return new SyntaxError(`${why}.`);
+}
+
+/** Turns parsed lines into the value. */
+class Unpacker {
+  /** By number. An object that is still being created is undefined. */
+  readonly #objects: (object | undefined)[] = [];
+  /** The lines of bytes, and how many of them buffers have taken. */
+  readonly #pieces: Bytes[] = [];
+  #takenPieces = 0;
+  #root: { readonly value: unknown } | null = null;
+
+  read(line: unknown): void {
+    if (typeof line === "string") this.#pieces.push(fromBase64(line));
+    else if (!Array.isArray(line)) throw invalid("a line must be an array");
+    else if (this.#root === null) this.#root = { value: this.#unpack(line, 0) };
+    else this.#addMembers(this.#objectAt(line[0]), line, 1, 0);
+  }
+
+  result(): unknown {
+    if (this.#root === null) throw invalid("it is truncated");
+    return this.#root.value;
+  }
+
+  #unpack(packed: unknown, depth: number): unknown {
+    if (typeof packed !== "object" || packed === null) return packed;
+    // A view and its buffer add two levels to the deepest member.
+    if (depth > MAX_LINE_DEPTH + 2) throw invalid("a line is nested too deeply");
+    if (Array.isArray(packed) && packed[0] === TAG) return this.#unpackTagged(packed, depth + 1);
+    this.#objects.push(packed);
+    // Plain JSON has no tags inside, but its objects have numbers.
+    for (const member of Array.isArray(packed) ? packed : Object.values(packed)) {
+      if (typeof member === "object" && this.#unpack(member, depth + 1) !== member) throw invalid("a tag is misplaced");
+    }
+    return packed;
+  }
+
+  #unpackTagged(packed: readonly unknown[], depth: number): unknown {
+    const [, kind, content] = packed;
+    if (kind === "ref") return this.#objectAt(content);
+    if (kind === "undefined") return undefined;
+    if (kind === "number" && typeof content === "string") return Number(content);
+    if (kind === "bigint" && typeof content === "string" && /^-?[0-9a-f]+$/.test(content)) {
+      return content[0] === "-" ? -BigInt(`0x${content.slice(1)}`) : BigInt(`0x${content}`);
+    }
+    const number = this.#objects.push(undefined) - 1;
+    const collection = emptyCollection(kind);
+    const object = this.#objects[number] = collection ?? this.#createLeaf(packed, depth);
+    if (collection !== null) this.#addMembers(collection, packed, 2, depth);
+    return object;
+  }
+
+  #createLeaf([, kind, content, offset, length]: readonly unknown[], depth: number): object {
+    if (kind === "Date") return new Date(typeof content === "number" ? content : NaN);
+    if (kind === "ArrayBuffer") return this.#bufferOf(content);
+    if (kind !== "Buffer" && !isViewKind(kind)) throw invalid("it has a value of an unknown kind");
+    const buffer = this.#unpack(content, depth);
+    if (!isInstance(buffer, ArrayBuffer) || !isCount(offset) || !isCount(length)) throw invalid("a view is damaged");
+    if (kind === "DataView") return new DataView(buffer, offset, length);
+    if (kind !== "Buffer") return new VIEWS[kind](buffer, offset, length / VIEWS[kind].BYTES_PER_ELEMENT);
+    // Browsers have no `Buffer`.
+    return Reflect.get(globalThis, kind)?.from(buffer, offset, length) ?? new Uint8Array(buffer, offset, length);
+  }
+
+  #bufferOf(content: unknown): ArrayBufferLike {
+    if (typeof content === "string") return new Uint8Array(fromBase64(content)).buffer;
+    if (!isCount(content) || this.#takenPieces + content > this.#pieces.length) throw invalid("a buffer lacks bytes");
+    const [start, end] = [this.#takenPieces, this.#takenPieces += content];
+    const bytes = new Uint8Array(concatBytes(this.#pieces.slice(start, end)));
+    this.#pieces.fill(new Uint8Array(), start, end);
+    return bytes.buffer;
+  }
+
+  #objectAt(number: unknown): object {
+    const object = isCount(number) ? this.#objects[number] : undefined;
+    if (object === undefined) throw invalid("it refers to an unknown object");
+    return object;
+  }
+
+  #addMembers(target: object, packed: readonly unknown[], from: number, depth: number): void {
+    let at = from;
+    const next = (): unknown => this.#unpack(packed[at++], depth);
+    if (Array.isArray(target)) {
+      while (at < packed.length) {
+        if (isHoles(packed[at])) addHoles(target, (packed[at++] as readonly unknown[])[2]);
+        else target.push(next());
+      }
+    } else if (isInstance(target, Set)) {
+      while (at < packed.length) target.add(next());
+    } else if (isInstance(target, Map)) {
+      while (at < packed.length) target.set(next(), next());
+    } else if ((Object.getPrototypeOf(target) ?? Object.prototype) === Object.prototype) {
+      while (at < packed.length) setField(target as Record<string, unknown>, packed[at++], next());
+    } else {
+      throw invalid("it continues an object without members");
+    }
+  }
+}
+
+function emptyCollection(kind: unknown): object | null {
+  if (kind === "Object") return {};
+  if (kind === "Array") return [];
+  if (kind === "Dictionary") return Object.create(null);
+  return kind === "Map" ? new Map() : kind === "Set" ? new Set() : null;
+}
+
+function setField(fields: Record<string, unknown>, key: unknown, value: unknown): void {
+  if (typeof key !== "string") throw invalid("a key is not a string");
+  // An assignment would call the setter of `__proto__`, and fails for an inherited name if `Object.prototype` is frozen.
+  if (key in Object.prototype) Object.defineProperty(fields, key, { ...OWN_FIELD, value });
+  else fields[key] = value;
+}
+
+function isHoles(packed: unknown): boolean {
+  return Array.isArray(packed) && packed[0] === TAG && packed[1] === "holes";
+}
+
+function addHoles(items: unknown[], count: unknown): void {
+  if (!isCount(count) || count === 0 || items.length + count > MAX_ARRAY_LENGTH) throw invalid("an array is too long");
+  if (count <= MAX_DENSE_HOLES) return void (items.length += count);
+  // An item with unusual attributes makes the engine store the array as a table, in which holes take no memory.
+  const last = items.length + count - 1;
+  Object.defineProperty(items, last, { configurable: true });
+  delete items[last];
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0;
+}

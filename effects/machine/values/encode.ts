@@ -1,0 +1,242 @@
+// Writes a value in the format of format.ts.
+import type { Bytes } from "../../../core/entry.ts";
+import { concatBytes, toBase64 } from "../../base/bytes.ts";
+import { HEADER, isViewKind, type Kind, kindOf, MAX_LINE_DEPTH, TAG } from "./format.ts";
+import { ObjectMap } from "./object_map.ts";
+import { isExactJson } from "./plain_json.ts";
+import { findUnkept } from "./unkept.ts";
+
+/** A chunk takes about a millisecond. */
+const VALUES_PER_CHUNK = 8_192;
+/** Writing this many characters costs about as much as one value. */
+const CHARS_PER_VALUE = 16;
+/** A larger buffer gets lines of its own, each with this many bytes. */
+const BYTES_PER_LINE = 96 * 1_024;
+
+const ENCODER = new TextEncoder();
+
+export interface Encoding {
+  /**
+   * Stands for the value in errors. A `state` keeps the whole buffer of each view, because `apply` may rely on two views
+   * that overlap. Any other value keeps only the viewed bytes, because the rest may be another request's data.
+   */
+  readonly name: "state" | "command" | "reply" | "query" | "answer" | "value";
+  /** Ends the error for a value that cannot be kept. */
+  readonly advice: string;
+}
+
+/** Throws a `TypeError` for a value that cannot be kept. */
+export function encodeValue(value: unknown, encoding: Encoding): Bytes {
+  // A forgotten argument would otherwise reach `apply`, and could stop every node.
+  if (value === undefined && encoding.name === "command") throw new TypeError("A command must not be undefined.");
+  return isExactJson(value) ? ENCODER.encode(JSON.stringify(value)) : concatBytes([...encodeInChunks(value, encoding)]);
+}
+
+/** Like `encodeValue`, but large plain JSON is tagged too. `root` must not change until the last chunk. */
+export function* encodeInChunks(root: unknown, encoding: Encoding): Generator<Bytes, void> {
+  const packer = new Packer(root, encoding);
+  const first = packer.pack(root, 0);
+  if (first === root) return yield ENCODER.encode(JSON.stringify(root));
+  yield ENCODER.encode(HEADER);
+  for (let lines: readonly unknown[] = [first]; lines.length > 0; lines = packer.nextLines()) {
+    for (const bytes of packer.largeBuffers.splice(0)) {
+      for (let at = 0; at < bytes.length; at += BYTES_PER_LINE) {
+        yield ENCODER.encode(`"${toBase64(bytes.subarray(at, at + BYTES_PER_LINE))}"\n`);
+      }
+    }
+    yield ENCODER.encode(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+  }
+}
+
+/** Consecutive missing items of a sparse array. */
+class Holes {
+  constructor(readonly count: number) {}
+}
+
+/** The members of an object that are not written yet. Each is a `[key, value]` if `hasKeys` is true. */
+interface Rest {
+  readonly number: number;
+  readonly members: Iterator<unknown>;
+  readonly hasKeys: boolean;
+}
+
+/** Converts values to what `JSON.stringify` gets. */
+class Packer {
+  /** The buffers whose bytes must precede the current lines. */
+  readonly largeBuffers: Bytes[] = [];
+  readonly #root: unknown;
+  readonly #encoding: Encoding;
+  readonly #numbers = new ObjectMap<number>();
+  readonly #unfinished: Rest[] = [];
+  #count = 0;
+  /** The values that still fit the current chunk. */
+  #room = VALUES_PER_CHUNK;
+
+  constructor(root: unknown, encoding: Encoding) {
+    this.#root = root;
+    this.#encoding = encoding;
+  }
+
+  /** Returns `value` itself if it is plain JSON that fits the chunk. */
+  pack(value: unknown, depth: number): unknown {
+    this.#room--;
+    switch (typeof value) {
+      case "string":
+        this.#room -= Math.floor(value.length / CHARS_PER_VALUE);
+        return value;
+      case "number":
+        if (Object.is(value, -0)) return [TAG, "number", "-0"];
+        return Number.isFinite(value) ? value : [TAG, "number", `${value}`];
+      case "object":
+        return value === null ? value : this.#packObject(value, depth + 1);
+      case "boolean":
+        return value;
+      case "bigint":
+        // Unlike decimal digits, these take linear time.
+        return [TAG, "bigint", value.toString(16)];
+      case "undefined":
+        return [TAG, "undefined"];
+      default:
+        throw this.#refusal();
+    }
+  }
+
+  /** Continues unfinished objects for one chunk. Returns no lines at the end. */
+  nextLines(): readonly unknown[] {
+    const lines: unknown[] = [];
+    for (this.#room = VALUES_PER_CHUNK; this.#room > 0; this.#room--) {
+      const rest = this.#unfinished.pop();
+      if (rest === undefined) break;
+      lines.push(this.#fill([rest.number], rest, 0));
+    }
+    return lines;
+  }
+
+  #packObject(object: object, depth: number): unknown {
+    const known = this.#numbers.get(object);
+    if (known !== undefined) return [TAG, "ref", known];
+    const kind = kindOf(object);
+    if (kind === null && object instanceof Holes) return [TAG, "holes", object.count];
+    if (kind === null) throw this.#refusal();
+    const number = this.#count++;
+    this.#numbers.add(object, number);
+    switch (kind) {
+      case "Object":
+        return this.#packFields(object as Record<string, unknown>, number, depth);
+      case "Array":
+        return this.#packItems(object as readonly unknown[], number, depth);
+      case "Dictionary":
+        return this.#fill(
+          [TAG, kind],
+          { number, members: fieldsOf(object, Object.keys(object), 0), hasKeys: true },
+          depth,
+        );
+      case "Map":
+      case "Set": {
+        const members = (object as Iterable<unknown>)[Symbol.iterator]();
+        return this.#fill([TAG, kind], { number, members, hasKeys: kind === "Map" }, depth);
+      }
+      case "Date":
+        return [TAG, kind, (object as Date).getTime()]; // an invalid one becomes null
+      case "ArrayBuffer":
+        return [TAG, kind, this.#packBytes(new Uint8Array(object as ArrayBuffer))];
+      default:
+        return this.#packView(object as ArrayBufferView, kind, depth);
+    }
+  }
+
+  #packFields(fields: Readonly<Record<string, unknown>>, number: number, depth: number): unknown {
+    const keys = Object.keys(fields);
+    for (let i = 0; i < keys.length; i++) {
+      const field = fields[keys[i]];
+      const fits = this.#fits(depth);
+      const packed = fits ? this.pack(field, depth) : null;
+      this.#room -= Math.floor(keys[i].length / CHARS_PER_VALUE);
+      if (fits && packed === field) continue;
+      const head: unknown[] = [TAG, "Object"];
+      for (let k = 0; k < i; k++) head.push(keys[k], fields[keys[k]]);
+      if (fits) head.push(keys[i++], packed);
+      return i === keys.length
+        ? head
+        : this.#fill(head, { number, members: fieldsOf(fields, keys, i), hasKeys: true }, depth);
+    }
+    return fields;
+  }
+
+  #packItems(items: readonly unknown[], number: number, depth: number): unknown {
+    for (let i = 0; i < items.length; i++) {
+      const item = items[i];
+      const fits = this.#fits(depth) && item !== undefined && (i > 0 || item !== TAG);
+      const packed = fits ? this.pack(item, depth) : null;
+      if (fits && packed === item) continue;
+      const head = [TAG, "Array", ...items.slice(0, i)];
+      if (fits) head.push(packed);
+      return this.#fill(head, { number, members: itemsOf(items, fits ? i + 1 : i), hasKeys: false }, depth);
+    }
+    return items;
+  }
+
+  #packView(view: ArrayBufferView, kind: Kind, depth: number): unknown {
+    const { buffer, byteLength, byteOffset } = view;
+    // A `Buffer` shares its memory with unrelated ones.
+    const keepsBuffer = isViewKind(kind) && (this.#encoding.name === "state" || byteLength === buffer.byteLength);
+    if (keepsBuffer) return [TAG, kind, this.pack(buffer, depth), byteOffset, byteLength];
+    this.#count++; // the decoder numbers the new buffer
+    return [
+      TAG,
+      kind,
+      [TAG, "ArrayBuffer", this.#packBytes(new Uint8Array(buffer, byteOffset, byteLength))],
+      0,
+      byteLength,
+    ];
+  }
+
+  /** Base64, or the number of lines that hold the bytes. */
+  #packBytes(bytes: Bytes): string | number {
+    this.#room -= Math.floor(bytes.length / CHARS_PER_VALUE);
+    if (bytes.length <= BYTES_PER_LINE) return toBase64(bytes);
+    this.largeBuffers.push(bytes);
+    return Math.ceil(bytes.length / BYTES_PER_LINE);
+  }
+
+  /** Adds members while they fit, and leaves the others to a later line. */
+  #fill(packed: unknown[], rest: Rest, depth: number): unknown {
+    while (this.#fits(depth)) {
+      const { done, value } = rest.members.next();
+      if (done) return packed;
+      if (rest.hasKeys) {
+        packed.push(this.pack((value as unknown[])[0], depth), this.pack((value as unknown[])[1], depth));
+      } else packed.push(this.pack(value, depth));
+    }
+    this.#unfinished.push(rest);
+    return packed;
+  }
+
+  #fits(depth: number): boolean {
+    return this.#room > 0 && depth < MAX_LINE_DEPTH;
+  }
+
+  /** Keeping track of the path would slow every value down, so a second walk finds it. */
+  #refusal(): TypeError {
+    const { advice, name } = this.#encoding;
+    return new TypeError(`${findUnkept(name, this.#root)}, which cannot be stored. ${advice}`);
+  }
+}
+
+function* fieldsOf(fields: object, keys: readonly string[], from: number): Generator<readonly [string, unknown]> {
+  for (let i = from; i < keys.length; i++) yield [keys[i], Reflect.get(fields, keys[i])];
+}
+
+function* itemsOf(items: readonly unknown[], from: number): Generator<unknown> {
+  let next = from;
+  while (next < items.length && next in items) yield items[next++];
+  if (next === items.length) return;
+  // A sparse array may be far too long to visit each index. Its named fields come last among its keys.
+  for (const index of Object.keys(items).map(Number)) {
+    if (!Number.isInteger(index) || index < next || !(index in items)) continue;
+    if (index > next) yield new Holes(index - next);
+    yield items[index];
+    next = index + 1;
+  }
+  if (next < items.length) yield new Holes(items.length - next);
+}
