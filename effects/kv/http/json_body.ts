@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
+import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
@@ -50,7 +51,7 @@ export function optionsOf(call: Call, extraParameters: readonly string[] = []): 
 export function parseBody<A>(body: Bytes, codec: t.Type<A>): Either<HttpProblem, A> {
   let value: unknown;
   try {
-    value = JSON.parse(DECODER.decode(body));
+    value = parseJson(DECODER.decode(body));
   } catch {
     return E.left(badRequest("The request body must be valid JSON in UTF-8."));
   }

@@ -1,6 +1,7 @@
 // The serialization that clients and nodes share.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { hasMethod } from "../../base/options/guards.ts";
@@ -100,7 +101,7 @@ export class WatchDecoder<Command, Reply> {
 
   /** Returns null for a keep-alive, a snapshot chunk or an unknown event type. */
   decode({ data = "null", id }: ServerEvent<string>): Either<string, WatchEvent<Command, Reply> | null> {
-    return E.tryCatch(() => this.#read(positionOf(id), Object(JSON.parse(data))), reasonOf);
+    return E.tryCatch(() => this.#read(positionOf(id), Object(parseJson(data))), reasonOf);
   }
 
   #read(position: EventId, json: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {

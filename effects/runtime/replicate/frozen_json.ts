@@ -2,6 +2,7 @@
 //
 // Patches and snapshots preserve key order and shared objects, so a reducer that iterates or compares with `===` behaves
 // the same in every process.
+import { parseJson } from "../../base/parse_json.ts";
 import type { TimeSlice } from "../../base/clock/clock.ts";
 import { type JsonRules, NotJson, patchBetween } from "./json_diff.ts";
 import { type Container, hasNoPrototype, isContainer, keysOf, mapObject, type Patch, Patcher } from "./json_patch.ts";
@@ -51,8 +52,8 @@ export class FrozenJson {
     const table: Container[] = [];
     // Older releases wrote the whole table on one line.
     for (const line of text.slice(1, -1).split("\n,")) {
-      for (const row of JSON.parse(`[${line}]`)) {
-        table.push(typeof row === "string" ? Object.setPrototypeOf(JSON.parse(row), null) : row);
+      for (const row of parseJson(`[${line}]`)) {
+        table.push(typeof row === "string" ? Object.setPrototypeOf(parseJson(row), null) : row);
       }
       if (slice.isOver) await slice.pause();
     }

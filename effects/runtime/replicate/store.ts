@@ -10,6 +10,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { createHash } from "node:crypto";
+import { parseJson } from "../../base/parse_json.ts";
 import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
@@ -724,15 +725,15 @@ function grows(before: unknown, after: unknown, patch: string): boolean {
 
 /** Ignores the order of properties, because a client or a later release may build the same action in another order. */
 function digestOf(actionJson: string): string {
-  const sorted = JSON.parse(actionJson, (_, value: unknown) => {
+  const sorted = JSON.stringify(parseJson(actionJson), (_, value: unknown) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
   });
-  return createHash("sha256").update(JSON.stringify(sorted)).digest("base64").slice(0, 12);
+  return createHash("sha256").update(sorted).digest("base64").slice(0, 12);
 }
 
 function parseResult(json: string | null): unknown {
-  return json === null ? undefined : JSON.parse(json);
+  return json === null ? undefined : parseJson(json);
 }
 
 /** A promise is refused because it is not JSON. Its rejection must not crash the process as well. */

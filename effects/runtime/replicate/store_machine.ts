@@ -12,6 +12,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { createHash } from "node:crypto";
+import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
 import { jsonCodec } from "../../machine/json_codec.ts";
@@ -237,7 +238,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     this.isSealed = true;
     if (this.tokens.get(part.writer) === part.token) return null;
     const text = part.base === this.revision ? this.#assemble(part) : null;
-    if (text !== null) this.#commit(part, JSON.parse(text));
+    if (text !== null) this.#commit(part, parseJson(text));
     this.#observer.partApplied(part, text !== null);
     return null;
   }

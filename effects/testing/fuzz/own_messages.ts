@@ -1,5 +1,6 @@
 // Finds the reducer's own messages in whatever a host sends: plain, encoded as JSON, batched or in an envelope.
 import * as E from "fp-ts/lib/Either.js";
+import { parseJson } from "../../base/parse_json.ts";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { Message } from "../../replay/message_log/formats/native/message.ts";
@@ -75,6 +76,6 @@ function plainSnapshot(snapshot: unknown): object {
 function jsonValuesIn(text: string): readonly unknown[] | null {
   if (!/^\s*[[{]/.test(text)) return null;
   const parse = (texts: readonly string[]): readonly unknown[] | null =>
-    E.toUnion(E.tryCatch(() => texts.map((one) => JSON.parse(one)), () => null));
+    E.toUnion(E.tryCatch(() => texts.map((one) => parseJson(one)), () => null));
   return parse([text]) ?? parse(text.trim().split("\n"));
 }

@@ -1,5 +1,6 @@
 // Writes the message log and the history of one run.
 import * as E from "fp-ts/lib/Either.js";
+import { parseJson } from "../../base/parse_json.ts";
 import { isConfChange } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { entryOf } from "../../replay/common/entry_of.ts";
@@ -201,7 +202,7 @@ export class Transcript {
   partsOf(envelope: Envelope): readonly Part[] {
     const { body, from, to } = envelope;
     return entryOf(this.#parts, envelope, () => {
-      const value = E.toUnion(E.tryCatch((): unknown => JSON.parse(body), () => body));
+      const value = E.toUnion(E.tryCatch((): unknown => parseJson(body), () => body));
       return partsIn(value, { from, to });
     });
   }

@@ -1,4 +1,5 @@
 // Copies and prints the values of an implementation, whose types are unknown.
+import { parseJson } from "../../base/parse_json.ts";
 import { isInstance } from "../../base/realm.ts";
 
 /** TypeScript does not declare these functions yet, and older runtimes lack them. */
@@ -6,7 +7,7 @@ const { isRawJSON, rawJSON } = JSON as { isRawJSON?(value: unknown): boolean; ra
 
 /** Parses JSON. An integer that a number cannot hold keeps its digits when it is copied and encoded again. */
 export function parseExactly(json: string): unknown {
-  if (rawJSON === undefined || !/\d{16}/.test(json)) return JSON.parse(json);
+  if (rawJSON === undefined || !/\d{16}/.test(json)) return parseJson(json);
   return JSON.parse(
     json,
     (_, value, { source = "" }: { source?: string } = {}) =>

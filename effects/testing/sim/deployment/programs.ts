@@ -1,6 +1,7 @@
 // The programs that pods run. Each starts through a real entry point, and keeps a list of the values written to it.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
+import { parseJson } from "../../../base/parse_json.ts";
 import type { WhyWaiting } from "../../../../core/forming/reasons.ts";
 import { describeStop } from "../../../runtime/node/contract/failures.ts";
 import { jsonCodec } from "../../../machine/json_codec.ts";
@@ -97,7 +98,7 @@ function ledger(): StateMachine<number, null, null, readonly number[]> {
     async restore(chunks) {
       let text = "";
       for await (const chunk of chunks) text += new TextDecoder().decode(chunk);
-      values = JSON.parse(text);
+      values = parseJson(text);
     },
   };
 }
