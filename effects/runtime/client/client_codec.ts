@@ -7,6 +7,8 @@ import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { hasMethod } from "../../base/options/guards.ts";
 import type { OptionType } from "../../base/options/types.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
+import { HEADER } from "../../machine/values/format.ts";
+import { mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
 import type { Codec } from "../../machine/state_machine.ts";
@@ -60,24 +62,43 @@ export function decodeWith<A>(codec: Codec<A>, bytes: Bytes): Either<string, A> 
 // data: {"type":"Missed"}
 // ```
 //
-// Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise.
+// Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise. A value in the encoding
+// of `value_encoding.ts` is a string, in a field such as `commandText` in place of `command`.
+
+type EventJson = Readonly<Record<string, unknown>>;
 
 type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" | "reply">;
 
+/** A client that does not accept the exact encoding gets `Missed` in place of a snapshot that has it. */
 export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
+  acceptsValues: boolean,
 ): AsyncGenerator<ServerEvent<string>, void, void> {
-  for await (const event of events) {
-    const { type } = event;
-    if (type === "Snapshot") {
-      for await (const chunk of event.chunks) yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
-    }
+  for await (const given of events) {
+    const isSent = given.type !== "Snapshot" || (yield* encodeChunks(given.chunks, acceptsValues));
+    const event: WatchEvent<Command, Reply> = isSent
+      ? given
+      : { type: "Missed", index: given.index, epoch: given.epoch };
     const data = E.tryCatch(() => eventJson(event, codec), reasonOf);
     // The codec would fail on every node, so the client must not keep reconnecting.
     if (E.isLeft(data)) return yield { data: JSON.stringify({ type: "Failed", message: data.left }) };
     yield { id: formatEventId(event), data: data.right };
   }
+}
+
+/** Returns false, having sent nothing, if the client cannot read the snapshot. */
+async function* encodeChunks(
+  chunks: AsyncIterable<Bytes>,
+  acceptsValues: boolean,
+): AsyncGenerator<ServerEvent<string>, boolean, void> {
+  let isReadable = acceptsValues;
+  for await (const chunk of chunks) {
+    isReadable ||= new TextDecoder().decode(chunk.subarray(0, HEADER.length)) !== HEADER;
+    if (!isReadable) return false;
+    yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
+  }
+  return true;
 }
 
 function eventJson<Command, Reply>(event: WatchEvent<Command, Reply>, codec: WatchedCodec<Command, Reply>): string {
@@ -104,13 +125,13 @@ export class WatchDecoder<Command, Reply> {
     return E.tryCatch(() => this.#read(positionOf(id), Object(parseJson(data))), reasonOf);
   }
 
-  #read(position: EventId, json: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
+  #read(position: EventId, json: EventJson): WatchEvent<Command, Reply> | null {
     const time = Number(json.time);
-    const expired = json.expired === undefined ? {} : { expired: decodeField(this.#codec.reply, json.expired) };
+    const expired = hasField(json, "expired") ? { expired: decodeField(this.#codec.reply, json, "expired") } : {};
     switch (json.type) {
       case "Applied": {
-        const command = decodeField(this.#codec.command, json.command);
-        const reply = json.reply === undefined ? {} : { reply: decodeField(this.#codec.reply, json.reply) };
+        const command = decodeField(this.#codec.command, json, "command");
+        const reply = hasField(json, "reply") ? { reply: decodeField(this.#codec.reply, json, "reply") } : {};
         return { type: "Applied", ...position, time, command, ...reply, ...expired };
       }
       case "Chunk":
@@ -144,14 +165,21 @@ const JSON_TYPE = "application/json";
 /** Formats one JSON field with a leading comma. Omits `undefined`, which has no JSON form. */
 function field<A>(name: string, codec: Codec<A>, value: A): string {
   const bytes = codec.encode(value);
+  if (mediaTypeOf(codec, bytes) === VALUES_TYPE) {
+    return `,"${name}Text":${JSON.stringify(new TextDecoder().decode(bytes))}`;
+  }
   const json = codec.mediaType === JSON_TYPE ? new TextDecoder().decode(bytes) : JSON.stringify(toBase64(bytes));
   return json === "" ? "" : `,"${name}":${json}`;
 }
 
-function decodeField<A>(codec: Codec<A>, json: unknown): A {
+function hasField(event: EventJson, name: string): boolean {
+  return event[name] !== undefined || event[`${name}Text`] !== undefined;
+}
+
+function decodeField<A>(codec: Codec<A>, event: EventJson, name: string): A {
   const bytes = codec.mediaType === JSON_TYPE
-    ? new TextEncoder().encode(JSON.stringify(json))
-    : fromBase64(String(json));
+    ? new TextEncoder().encode(String(event[`${name}Text`] ?? JSON.stringify(event[name]) ?? ""))
+    : fromBase64(String(event[name]));
   const decoded = codec.decode(bytes);
   if (E.isLeft(decoded)) throw new Error(decoded.left);
   return decoded.right;

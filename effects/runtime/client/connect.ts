@@ -23,6 +23,8 @@ import { Batcher, type CallHeaders, type RequestKind } from "./batcher.ts";
 import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
+import { asPlainJson, mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
+import type { Bytes } from "../../../core/entry.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 
 /** Options of {@linkcode connect}. */
@@ -159,14 +161,18 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       const body = request.requestCodec.encode(request.input);
       if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
       // The token is fetched now, because it may depend on the caller's async context.
-      const headers = this.#callHeaders(request.requestCodec.mediaType ?? "application/octet-stream", request.key);
+      const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request.key);
       // A copy, because the call may wait in a queue while the codec reuses its buffer.
       return { request, body: new Uint8Array(body), headers, signal, timeoutMs };
     }, invalidRequest);
     if (E.isLeft(prepared)) return prepared;
     const { body, headers, request, signal, timeoutMs } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
-    const answer = await this.#batcherFor(request).send(body, headers, timeoutMs - waitedMs, signal);
+    const call = { body, headers, signal, timeoutMs: timeoutMs - waitedMs };
+    const answer =
+      await (headers["content-type"] === VALUES_TYPE
+        ? this.#sendValues(request, call)
+        : this.#batcherFor(request).send(body, headers, call.timeoutMs, signal));
     if (E.isLeft(answer)) return answer;
     return pipe(
       decodeWith(request.responseCodec, answer.right),
@@ -175,6 +181,26 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
         message:
           `Cannot decode the response to "${request.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
+    );
+  }
+
+  /** Sends a body that is not JSON. A node of 0.15.0 refuses it, and then gets what a client of that release sent. */
+  async #sendValues<Input, Output>(
+    request: Exchange<Input, Output>,
+    { body, headers, signal, timeoutMs }: EncodedCall,
+  ): Promise<Either<ClientError, Bytes>> {
+    const { clock } = this.#parts;
+    const [batcher, deadline] = [this.#batcherFor(request), clock.now() + timeoutMs];
+    const answer = await batcher.send(body, headers, timeoutMs, signal);
+    // `Rejected` proves that no attempt has taken effect.
+    const isRefused = E.isLeft(answer) && answer.left.type === "Rejected" && answer.left.reason === "InvalidRequest";
+    const plain = isRefused ? asPlainJson(request.requestCodec, body) : null;
+    if (plain === null) return answer;
+    return await batcher.send(
+      plain,
+      { ...headers, "content-type": "application/json" },
+      deadline - clock.now(),
+      signal,
     );
   }
 
@@ -244,4 +270,11 @@ interface Exchange<Input, Output> {
   readonly input: Input;
   readonly requestCodec: Codec<Input>;
   readonly responseCodec: Codec<Output>;
+}
+
+interface EncodedCall {
+  readonly body: Bytes;
+  readonly headers: CallHeaders;
+  readonly signal: AbortSignal | undefined;
+  readonly timeoutMs: number;
 }

@@ -33,6 +33,7 @@ import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";
+import { acceptsValues, codecFor, mediaTypeOf } from "./value_encoding.ts";
 
 /** The methods of a node that `clientHandler` uses. */
 export type ServedNode<Command, Reply, Query, Answer> =
@@ -128,7 +129,8 @@ function watch<Command, Reply, Query, Answer>(
         (signal) =>
           encodeWatchEvents(
             node.watch({ after: index, epoch, snapshot: snapshot === "true", signal }),
-            codec,
+            { command: codecFor(request, codec.command), reply: codecFor(request, codec.reply) },
+            acceptsValues(request),
           ),
       );
     }),
@@ -174,8 +176,8 @@ function callNode<Command, Reply, Query, Answer, Input, Output>(
       if (E.isLeft(result)) return E.left(problemOf(result.left, kind));
       const executed = kind === "write" ? "perhaps" : "no";
       const response = pipe(
-        encoded(responseCodec, result.right),
-        E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), responseCodec.mediaType)),
+        encoded(codecFor(request, responseCodec), result.right),
+        E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), mediaTypeOf(responseCodec, bytes))),
         E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
       );
       if (session !== null && E.isRight(response)) response.right.headers.set(SESSION_HEADER, session);
@@ -238,10 +240,11 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
       if (problems.length === results.length) {
         return E.left(problems.find(({ error }) => error.executed === "perhaps") ?? problems[0]);
       }
+      const codec = codecFor(request, responseCodec);
       let size = 0;
       const answers = results.map((result): BatchItem => {
         if (E.isRight(result) && size > MAX_BATCH_RESPONSE_BYTES) return { tag: DEFERRED, bytes: NO_BYTES };
-        const bytes = E.isLeft(result) ? result : encoded(responseCodec, result.right);
+        const bytes = E.isLeft(result) ? result : encoded(codec, result.right);
         if (E.isLeft(bytes)) {
           return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
         }

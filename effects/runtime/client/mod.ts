@@ -26,6 +26,7 @@ export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../../base/clock/clock.ts";
 export type { LogFields, Logger, LogLevel } from "../../base/logging/logger.ts";
 export { jsonCodec } from "../../machine/json_codec.ts";
+export { valueCodec } from "../../machine/values/codecs.ts";
 export type {
   AppliedCommand,
   MissedCommands,
