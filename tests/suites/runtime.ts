@@ -8,6 +8,7 @@ import "../runtime/client/guarantees_test.ts";
 import "../runtime/client/loopback_test.ts";
 import "../runtime/client/stalled_watch_test.ts";
 import "../runtime/client/undefined_test.ts";
+import "../runtime/client/values_test.ts";
 import "../runtime/diagnosis/certificate_expiry_test.ts";
 import "../runtime/diagnosis/deleted_directory_test.ts";
 import "../runtime/diagnosis/departures_test.ts";
