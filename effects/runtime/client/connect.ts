@@ -88,6 +88,8 @@ const OPTION_TABLE: OptionTable<ClientOptions<never, never>> = {
 
 const CLIENT_REQUEST_OPTIONS: OptionTable = { ...REQUEST_OPTIONS, timeoutMs: DURATION };
 
+const NOT_PLAIN_HINT = "The request is not plain JSON, so the nodes need 0.16.0 or later, and the same codec.";
+
 const MAX_WATCH_WAIT_MS = 4_000;
 
 class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply, Query, Answer> {
@@ -193,9 +195,9 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     const [batcher, deadline] = [this.#batcherFor(request), clock.now() + timeoutMs];
     const answer = await batcher.send(body, headers, timeoutMs, signal);
     // `Rejected` proves that no attempt has taken effect.
-    const isRefused = E.isLeft(answer) && answer.left.type === "Rejected" && answer.left.reason === "InvalidRequest";
-    const plain = isRefused ? asPlainJson(request.requestCodec, body) : null;
-    if (plain === null) return answer;
+    if (E.isRight(answer) || answer.left.type !== "Rejected" || answer.left.reason !== "InvalidRequest") return answer;
+    const plain = asPlainJson(request.requestCodec, body);
+    if (plain === null) return E.left({ ...answer.left, message: `${answer.left.message} ${NOT_PLAIN_HINT}` });
     return await batcher.send(
       plain,
       { ...headers, "content-type": "application/json" },

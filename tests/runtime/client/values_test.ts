@@ -55,6 +55,7 @@ for (const batches of [false, true]) {
     const results = await run(Promise.all([{ a: 1, b: undefined }, RICH].map((command) => client.propose(command))));
     assertEquals(right(results[0]), { a: 1 });
     assertObjectMatch(left(results[1]), { type: "Rejected", reason: "InvalidRequest" });
+    assertMatch(left(results[1]).message, /The request is not plain JSON/);
     assertEquals(node.status().applied, applied + 1);
   });
 }
@@ -72,7 +73,7 @@ Deno.test("a watch keeps values, in its events and in its snapshot", async () =>
   const snapshot = await first(client.watch({ after }));
   assert(snapshot.type === "Snapshot", snapshot.type);
   const copy = echo();
-  await copy.restore(snapshot.chunks, snapshot);
+  await copy.restore(snapshot.chunks, { ...snapshot, records: [] });
   assertEquals(await copy.query(null), RICH);
 });
 
@@ -97,7 +98,7 @@ Deno.test("a client that does not ask for exact values gets plain JSON, or an er
   right(await run(node.propose(RICH)));
   const refused = await read();
   assertEquals(refused.status, 500);
-  assertMatch(await refused.text(), /JSON cannot hold a bigint.*only to a client that accepts/);
+  assertMatch(await refused.text(), /JSON cannot hold .*bigint.*only to a client that accepts/);
   await run(node.compact());
   assertMatch(await firstEvent(after), /^data: \{"type":"Missed"\}/);
 });
