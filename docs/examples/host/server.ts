@@ -49,12 +49,11 @@ export async function handle(request: Request, host: KeyValueHost, { forward = f
 
 async function read(host: KeyValueHost, key: string): Promise<Response> {
   const wasLeader = host.node.role === "leader";
-  const pairs = await host.read();
-  if (E.isLeft(pairs)) {
-    return wasLeader && pairs.left.type === "NotLeader" ? reply(503, "SteppedDown") : refuse(pairs.left);
+  const value = await host.read((pairs) => pairs.get(key)); // without a function, `read` would copy the whole map
+  if (E.isLeft(value)) {
+    return wasLeader && value.left.type === "NotLeader" ? reply(503, "SteppedDown") : refuse(value.left);
   }
-  const value = pairs.right.get(key);
-  return value === undefined ? reply(404, "NotFound") : reply(200, value);
+  return value.right === undefined ? reply(404, "NotFound") : reply(200, value.right);
 }
 
 async function write(host: KeyValueHost, body: string): Promise<Response> {

@@ -27,6 +27,9 @@ import { WriteQueue } from "./write_queue.ts";
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
+/** A snapshot becomes one string of JSON, of at most 512 MiB. Base64 makes it a third longer, and escaped quotes about as much. */
+const MAX_SNAPSHOT_BYTES = 380 * 2 ** 20;
+
 interface DriverParts {
   readonly copies: Copies;
   readonly identities: Identities;
@@ -262,6 +265,11 @@ export class Driver {
 
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
   #takeSnapshot(data: Bytes): void {
+    if (data.length > MAX_SNAPSHOT_BYTES) {
+      throw new RangeError(
+        `A snapshot must have at most ${MAX_SNAPSHOT_BYTES} bytes, got ${data.length}. Use startNode for so large a state.`,
+      );
+    }
     const snapshot: Snapshot = { ...this.applied, data };
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });

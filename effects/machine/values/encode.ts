@@ -3,7 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes, toBase64 } from "../../base/bytes.ts";
 import { HEADER, isViewKind, type Kind, kindOf, MAX_LINE_DEPTH, TAG } from "./format.ts";
 import { ObjectMap } from "./object_map.ts";
-import { isExactJson } from "./plain_json.ts";
+import { isExactJson, toJsonBytes } from "./plain_json.ts";
 import { findUnkept } from "./unkept.ts";
 
 /** A chunk takes about a millisecond. */
@@ -29,14 +29,14 @@ export interface Encoding {
 export function encodeValue(value: unknown, encoding: Encoding): Bytes {
   // A forgotten argument would otherwise reach `apply`, and could stop every node.
   if (value === undefined && encoding.name === "command") throw new TypeError("A command must not be undefined.");
-  return isExactJson(value) ? ENCODER.encode(JSON.stringify(value)) : concatBytes([...encodeInChunks(value, encoding)]);
+  return isExactJson(value) ? toJsonBytes(value) : concatBytes([...encodeInChunks(value, encoding)]);
 }
 
 /** Like `encodeValue`, but large plain JSON is tagged too. `root` must not change until the last chunk. */
 export function* encodeInChunks(root: unknown, encoding: Encoding): Generator<Bytes, void> {
   const packer = new Packer(root, encoding);
   const first = packer.pack(root, 0);
-  if (first === root) return yield ENCODER.encode(JSON.stringify(root));
+  if (first === root) return yield toJsonBytes(root);
   yield ENCODER.encode(HEADER);
   for (let lines: readonly unknown[] = [first]; lines.length > 0; lines = packer.nextLines()) {
     for (const bytes of packer.largeBuffers.splice(0)) {
@@ -44,7 +44,7 @@ export function* encodeInChunks(root: unknown, encoding: Encoding): Generator<By
         yield ENCODER.encode(`"${toBase64(bytes.subarray(at, at + BYTES_PER_LINE))}"\n`);
       }
     }
-    yield ENCODER.encode(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+    yield concatBytes(lines.map((line) => toJsonBytes(line, "\n")));
   }
 }
 

@@ -11,6 +11,20 @@ const ENCODER = new TextEncoder();
 /** Most commands have fewer objects, and a search among them is faster than creating a `Map`. */
 const MAX_LISTED_OBJECTS = 16;
 
+/** Like `JSON.stringify`, for a value that is not deep. Its error says what to do if the text is too long for the runtime. */
+export function toJsonBytes(value: unknown, ending = ""): Bytes {
+  try {
+    return ENCODER.encode(JSON.stringify(value) + ending);
+  } catch (cause) {
+    if (!isInstance(cause, RangeError)) throw cause;
+    throw new RangeError(
+      "The value is too large for one string, which has at most 512 MiB in Deno and Node. " +
+        "Keep large texts outside the state, and use startNode for a large state.",
+      { cause },
+    );
+  }
+}
+
 /** Whether `parseJson` would return exactly this value from its JSON. */
 export function isExactJson(root: unknown): boolean {
   if (typeof root !== "object" || root === null) return isExactPrimitive(root);
@@ -47,7 +61,7 @@ export function encodePlainJson(value: unknown, advice: string): Bytes {
     if (!isInstance(error, RangeError)) throw error;
     lost = "a cycle, or a value that is nested this deeply";
   }
-  if (lost === null) return ENCODER.encode(JSON.stringify(value));
+  if (lost === null) return toJsonBytes(value);
   throw new TypeError(`JSON cannot hold ${lost}. ${advice}`);
 }
 
