@@ -75,7 +75,7 @@ releaseTest("the guide's counter serves in Deno, Node and Bun, while any one nod
 });
 
 landingTest("the reference's machine applies a repeated id once, and repeats its reply", () => {
-  const apply = new Function(`return ${codeBlocksOf("docs/reference/start-host.md", "The host")[0]}`)();
+  const apply = new Function(`return ${codeBlocksOf("docs/reference/start-host.md", "The host")[1]}`)();
   const state = { count: 0, replies: {} };
   assertEquals(["a", "__proto__", "a", "__proto__"].map((id, i) => apply(state, { id, add: 2 }, i)[1]), [2, 4, 2, 4]);
 });
