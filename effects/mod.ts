@@ -103,6 +103,7 @@ export { stateMachineOf } from "./machine/adapter/state_machine_of.ts";
 export { readHistory } from "./runtime/history/read_history.ts";
 export type { NodeHistory } from "./runtime/history/node_history.ts";
 export { jsonCodec } from "./machine/json_codec.ts";
+export { valueCodec } from "./machine/values/codecs.ts";
 export type {
   AppliedCommand,
   ClientAddresses,
