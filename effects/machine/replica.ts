@@ -63,13 +63,14 @@ export function replicaOf<State>(
 
   const replace = (next: State): void => {
     state = next;
-    watch?.changed();
+    watch?.restored();
   };
   const applyDecoded = (command: unknown, index: number): unknown => {
     const result = machine.apply(state, command, index);
     const isPair = Array.isArray(result) && result.length === 2;
     if (!isPair) throw new InvalidResult("apply must return [state, reply], and must not be async.");
-    replace(result[0]);
+    state = result[0];
+    watch?.changed();
     return result[1];
   };
   const copy = <A>(name: "reply" | "answer", value: A): Copied<A> => {

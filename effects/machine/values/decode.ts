@@ -95,11 +95,14 @@ class Unpacker {
     if (depth > MAX_LINE_DEPTH + 2) throw invalid("a line is nested too deeply");
     if (Array.isArray(packed) && packed[0] === TAG) return this.#unpackTagged(packed, depth + 1);
     this.#objects.push(packed);
-    // Plain JSON has no tags inside, but its objects have numbers.
-    for (const member of Array.isArray(packed) ? packed : Object.values(packed)) {
-      if (typeof member === "object" && this.#unpack(member, depth + 1) !== member) throw invalid("a tag is misplaced");
-    }
+    if (Array.isArray(packed)) { for (const item of packed) this.#numberPlain(item, depth + 1); }
+    else for (const key of Object.keys(packed)) this.#numberPlain((packed as Record<string, unknown>)[key], depth + 1);
     return packed;
+  }
+
+  /** Plain JSON has no tags inside, but its objects have numbers. */
+  #numberPlain(member: unknown, depth: number): void {
+    if (typeof member === "object" && this.#unpack(member, depth) !== member) throw invalid("a tag is misplaced");
   }
 
   #unpackTagged(packed: readonly unknown[], depth: number): unknown {

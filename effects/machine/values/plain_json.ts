@@ -9,7 +9,7 @@ import { describeKind } from "./unkept.ts";
 const ENCODER = new TextEncoder();
 
 /** Most commands have fewer objects, and a search among them is faster than creating a `Map`. */
-const MAX_LISTED_OBJECTS = 16;
+const MAX_LISTED_OBJECTS = 8;
 
 /** Like `JSON.stringify`, for a value that is not deep. Its error says what to do if the text is too long for the runtime. */
 export function toJsonBytes(value: unknown, ending = ""): Bytes {
@@ -36,9 +36,13 @@ export function isExactJson(root: unknown): boolean {
     if (listed.length < MAX_LISTED_OBJECTS) listed.push(value);
     else (others ??= new ObjectMap()).add(value, true);
     const kind = kindOf(value);
-    if (kind !== "Object" && kind !== "Array") return false;
-    const members = kind === "Array" ? value as readonly unknown[] : Object.values(value);
-    for (let i = 0; i < members.length; i++) if (!isExact(members[i], depth + 1)) return false;
+    if (kind === "Array") {
+      const items = value as readonly unknown[];
+      for (let i = 0; i < items.length; i++) if (!isExact(items[i], depth + 1)) return false;
+      return true;
+    }
+    if (kind !== "Object") return false;
+    for (const key in value) if (!isExact((value as Record<string, unknown>)[key], depth + 1)) return false;
     return true;
   };
   return isExact(root, 0);

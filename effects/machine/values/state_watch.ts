@@ -12,6 +12,11 @@ export class StateWatch {
   #hasChanged = false;
   #hasFound = false;
 
+  /** A decoded state needs no search, and its program is not new. */
+  restored(): void {
+    this.#pauseMs = PAUSE_MS;
+  }
+
   changed(): void {
     this.#hasChanged = true;
   }

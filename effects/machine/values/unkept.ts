@@ -1,18 +1,24 @@
 // Finds a value that the default codec cannot keep, and says where it is.
 import { formatValue } from "../../../core/arguments/format_value.ts";
-import { kindOf } from "./format.ts";
+import { type Kind, kindOf } from "./format.ts";
 import { ObjectMap } from "./object_map.ts";
 
 /** The search pauses after this many values. */
 export const VALUES_PER_STEP = 10_000;
 const MAX_SHOWN_STEPS = 20;
+const MAX_SMALL_MEMBERS = 8;
+/** All objects are remembered at one of this many levels, which bounds how often a shared one is visited. */
+const REMEMBERED_LEVELS = 5;
+const MAX_DENSE_LENGTH = 2 ** 24;
+const NONE: readonly never[] = [];
 
 /** An object that the search has entered. */
 interface Frame {
   readonly object: object;
   /** Those of a plain object. */
   readonly keys: readonly string[] | null;
-  readonly members: IterableIterator<unknown>;
+  /** The members of any other object. A `Map` has its keys and values in turn. */
+  readonly items: readonly unknown[];
   /** The number of members that have been read. */
   count: number;
 }
@@ -29,23 +35,28 @@ export function findUnkept(name: string, root: unknown): string | null {
 /** Like `findUnkept`, in steps. `root` may change between them, and the search may then miss what has moved. */
 export function* searchUnkept(name: string, root: unknown): Generator<void, string | null> {
   const seen = new ObjectMap<true>();
-  const stack: Frame[] = [];
-  for (let value = root, count = 1;; count++) {
-    if (count % VALUES_PER_STEP === 0) yield;
-    const isObject = typeof value === "object" && value !== null;
-    if (typeof value === "function" || typeof value === "symbol" || (isObject && kindOf(value as object) === null)) {
-      return `${name}${pathOf(stack)} is ${describeKind(value)}`;
+  const stack: Frame[] = [{ object: [], keys: null, items: [root], count: 0 }];
+  for (let steps = 1; stack.length > 0; steps++) {
+    if (steps % VALUES_PER_STEP === 0) yield;
+    const frame = stack[stack.length - 1];
+    if (frame.count >= (frame.keys ?? frame.items).length) {
+      stack.pop();
+      continue;
     }
-    if (isObject && seen.get(value as object) === undefined) {
-      seen.add(value as object, true);
-      stack.push(frameOf(value as object));
+    const value = memberOf(frame, frame.count++);
+    if (typeof value !== "function" && typeof value !== "symbol" && (typeof value !== "object" || value === null)) {
+      continue;
     }
-    let next = stack.at(-1)?.members.next();
-    while (next?.done) next = (stack.pop(), stack.at(-1)?.members.next());
-    if (next === undefined) return null;
-    stack[stack.length - 1].count++;
-    value = next.value;
+    const kind = typeof value === "object" ? kindOf(value) : null;
+    if (kind === null) return `${name}${pathOf(stack.slice(1))} is ${describeKind(value)}`;
+    if (seen.get(value as object) !== undefined) continue;
+    const next = frameOf(value as object, kind);
+    // Remembering an object costs more than visiting a small one again. Each cycle has a remembered one, since it gets deep.
+    const isSmall = (next.keys ?? next.items).length <= MAX_SMALL_MEMBERS && stack.length % REMEMBERED_LEVELS !== 0;
+    if (!isSmall) seen.add(next.object, true);
+    stack.push(next);
   }
+  return null;
 }
 
 /** Whether the shortest path to some object in `root` has more than `levels` steps. */
@@ -55,7 +66,7 @@ export function isDeeperThan(levels: number, root: unknown): boolean {
     typeof value === "object" && value !== null && seen.size < seen.add(value).size;
   let objects = [root].filter(isNewObject);
   for (let level = 0; level < levels && objects.length > 0; level++) {
-    objects = objects.flatMap((object) => [...frameOf(object).members].filter(isNewObject));
+    objects = objects.flatMap((object) => membersOf(frameOf(object, kindOf(object))).filter(isNewObject));
   }
   return objects.length > 0;
 }
@@ -66,26 +77,35 @@ export function describeKind(value: unknown): string {
   return isObject ? `an instance of ${value.constructor?.name}` : `a value of type ${typeof value}`;
 }
 
-function frameOf(object: object): Frame {
-  const kind = kindOf(object);
-  const keys = kind === "Object" || kind === "Dictionary" ? Object.keys(object) : null;
-  const members = keys !== null
-    ? fieldsOf(object, keys)
-    : kind === "Map"
-    ? keysAndValuesOf(object as Map<unknown, unknown>)
-    : kind === "Set"
-    ? (object as Set<unknown>).values()
-    // Unlike an iterator, this skips the holes of a sparse array.
-    : (kind === "Array" ? Object.values(object) : []).values();
-  return { object, keys, members, count: 0 };
+function frameOf(object: object, kind: Kind | null): Frame {
+  const hasFields = kind === "Object" || kind === "Dictionary";
+  return {
+    object,
+    keys: hasFields ? Object.keys(object) : null,
+    items: hasFields ? NONE : itemsOf(object, kind),
+    count: 0,
+  };
 }
 
-function* fieldsOf(object: object, keys: readonly string[]): Generator<unknown> {
-  for (const key of keys) yield Reflect.get(object, key);
+function itemsOf(object: object, kind: Kind | null): readonly unknown[] {
+  if (kind === "Set") return [...object as Set<unknown>];
+  if (kind === "Array") return visitable(object as readonly unknown[]);
+  const items: unknown[] = [];
+  if (kind === "Map") (object as Map<unknown, unknown>).forEach((value, key) => items.push(key, value));
+  return items;
 }
 
-function* keysAndValuesOf(map: ReadonlyMap<unknown, unknown>): Generator<unknown> {
-  for (const entry of map) yield* entry;
+/** A very long array is probably sparse, and its holes would take too long to visit. */
+function visitable(array: readonly unknown[]): readonly unknown[] {
+  return array.length > MAX_DENSE_LENGTH ? Object.values(array) : array;
+}
+
+function memberOf({ items, keys, object }: Frame, position: number): unknown {
+  return keys === null ? items[position] : (object as Record<string, unknown>)[keys[position]];
+}
+
+function membersOf(frame: Frame): readonly unknown[] {
+  return (frame.keys ?? frame.items).map((_, position) => memberOf(frame, position));
 }
 
 function pathOf(stack: readonly Frame[]): string {
@@ -94,15 +114,13 @@ function pathOf(stack: readonly Frame[]): string {
 }
 
 /** How a program reaches the member that was read last. */
-function stepOf({ count, keys, object }: Frame): string {
+function stepOf({ count, items, keys, object }: Frame): string {
   const position = count - 1;
   if (keys !== null) {
     const key = keys[position];
     return /^[A-Za-z_$][\w$]{0,39}$/.test(key) ? `.${key}` : `[${formatValue(key)}]`;
   }
-  if (Array.isArray(object)) return `[${Object.keys(object)[position]}]`;
+  if (Array.isArray(object)) return `[${items === object ? position : Object.keys(object)[position]}]`;
   if (kindOf(object) === "Set") return `[member ${position}]`;
-  const entry = Math.floor(position / 2);
-  if (position % 2 === 0) return `[key ${entry}]`;
-  return `.get(${formatValue([...(object as Map<unknown, unknown>).keys()][entry])})`;
+  return position % 2 === 0 ? `[key ${position / 2}]` : `.get(${formatValue(items[position - 1])})`;
 }

@@ -12,6 +12,7 @@ import { plainJsonOf, valueCodec } from "../../../effects/machine/values/codecs.
 import { copyData } from "../../../effects/machine/values/copy.ts";
 import { ValueDecoder } from "../../../effects/machine/values/decode.ts";
 import { encodeInChunks } from "../../../effects/machine/values/encode.ts";
+import { findUnkept } from "../../../effects/machine/values/unkept.ts";
 import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { describeGraph, drawGraph } from "./graphs.ts";
@@ -85,11 +86,22 @@ Deno.test("a value that cannot be kept is refused with its path", () => {
     [new Map<unknown, number>([[1, 1], [/a/, 1]]), "command[key 1] is an instance of RegExp"],
     [{ tags: new Set([1, Symbol()]) }, "command.tags[member 1] is a value of type symbol"],
     [Object.assign([], { 9: new (class Rows extends Map {})() }), "command[9] is an instance of Rows"],
+    [Object.assign([], { 4e9: /a/ }), "command[4000000000] is an instance of RegExp"],
     [new (class List extends Array {})(), "command is an instance of List"],
     [{ own: Object.create({ constructor: Date }) }, "command.own is an instance of Date"],
     [new Uint8Array(new SharedArrayBuffer(1)), "command is an instance of Uint8Array"],
   ];
   for (const [value, path] of cases) assertThrows(() => commands.encode(value), TypeError, `${path}, which cannot`);
+});
+
+Deno.test("the search for such a value ends in cycles, and in a graph that would unfold to a huge tree", () => {
+  const dense = Array.from({ length: 200 }, (): unknown[] => []);
+  dense.forEach((links, i) => links.push(...[1, 2, 3, 5, 8, 13, 21].map((step) => dense[(i + step) % 200])));
+  const doubled = Array.from({ length: 300 }).reduce((inner) => [inner, inner], 0);
+  assertEquals(findUnkept("state", { dense, doubled, last: /a/ }), "state.last is an instance of RegExp");
+  for (let seed = 1; seed <= times(2_000, 50); seed++) {
+    assertEquals(findUnkept("state", drawGraph(seededRandom(seed), 60)), null);
+  }
 });
 
 Deno.test("the variant for 0.15.0 writes and refuses what that release did", () => {
