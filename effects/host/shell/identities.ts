@@ -60,11 +60,13 @@ export class Identities {
     this.isOwnStored = stored.has(node.id);
   }
 
-  identityFor(node: Node, to: NodeId): Identity {
+  /** Adds this host's identity to the JSON of a message for the node `to`. */
+  addTo(json: Partial<Record<keyof Identity, unknown>>, node: Node, to: NodeId): void {
     const { ids, isRenewed } = this.#known;
-    const storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, to)) : this.text;
-    const identity = this.keepsValues ? { storageIds, keepsValues: true } : { storageIds };
-    return isRenewed ? { ...identity, isRenewed } : identity;
+    json.storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, to)) : this.text;
+    if (isRenewed) json.isRenewed = true;
+    // The others learn it from their leader.
+    if (this.keepsValues && node.role === "leader") json.keepsValues = true;
   }
 
   /** Whether `node` may handle a message from the node `from`. Warns once for each storage that differs. */

@@ -154,10 +154,11 @@ export class Network {
   }
 
   #encode(message: PeerMessage | BatchMessage): unknown {
-    const identity = this.#identities.identityFor(this.#node(), message.to);
-    if (isShellMessage(message)) return Object.assign(Object(SHELL_MESSAGE.encode(message)), identity);
-    const json = Object.assign(Object(this.#codec.encode(message)), identity);
-    return this.#settings.forward && isFromLeader(message) ? Object.assign(json, { forward: true }) : json;
+    const isForShell = isShellMessage(message);
+    const json = Object(isForShell ? SHELL_MESSAGE.encode(message) : this.#codec.encode(message));
+    this.#identities.addTo(json, this.#node(), message.to);
+    if (this.#settings.forward && !isForShell && isFromLeader(message)) json.forward = true;
+    return json;
   }
 
   /** Only the first invalid message is reported, so that a sender cannot flood the output. */

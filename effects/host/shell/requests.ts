@@ -98,6 +98,8 @@ export class Requests {
   readonly #settings: Settings;
   readonly #host: RequestHost;
   readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
+  /** Each turn visits these, and an array is faster to iterate than a `Map`. */
+  readonly #queuesInOrder = [...this.#queues].map(([wait, queue]) => ({ wait, queue }));
   readonly #signals = new WeakMap<AbortSignal, { readonly firstTick: number; calls: number }>();
   readonly #defaultTimeoutMs: number;
   readonly #maxBatchBytes: number;
@@ -170,7 +172,8 @@ export class Requests {
 
   /** Call once in each turn. */
   resume(): void {
-    for (const [wait, queue] of this.#queues) {
+    if (this.#count === 0) return;
+    for (const { queue, wait } of this.#queuesInOrder) {
       if (queue.size === 0) continue;
       for (const [batch, procedure] of queue) {
         const { done, value } = procedure.next();

@@ -77,7 +77,8 @@ export function memoryHostStorage(): HostStorage {
 /** The JSON of a `Persist` that has a hard state. Its messages are not part of the stored state. */
 export function encodeWrite(persist: Persist, fields: HostFields): HostWrite {
   const write = Persist.encode({ ...persist, then: [] }) as HostWrite;
-  return { ...write, hardState: { ...write.hardState, ...fields } };
+  Object.assign(write.hardState, fields);
+  return write;
 }
 
 /** This text is stored and compared, so it must never change. */
