@@ -1,6 +1,7 @@
 // Checks a machine on one history. Replacing the class `Date` breaks some correct libraries, so the verdict comes from
 // runs with the real one. Runs with a replaced one only decide whether a result depends on the clock.
 import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { listInWords } from "../../base/words.ts";
 import { type Given, type Subject, subjectOf } from "./copy.ts";
@@ -9,10 +10,13 @@ import { type DateReplacement, NEW_DATE, withWrappedGlobals } from "./environmen
 import { type Fault, findFault } from "./find_fault.ts";
 import { compareReleases } from "./releases.ts";
 import { isOfReply, REFERENCE_SETTING, runCodecClocks, runUnrestored, type Trace } from "./runs.ts";
+import { segmentOf } from "./segments.ts";
 import { changesState, warningsOf } from "./warnings.ts";
 
 export interface Passed {
   readonly state: unknown;
+  /** The snapshot of `state`. */
+  readonly snapshot: Bytes | null;
   readonly restores: number;
   readonly changesState: boolean;
   readonly warnings: readonly string[];
@@ -55,7 +59,33 @@ function faultOfPrevious(deployed: Given, change: Fault): Fault | null {
   return affectsReplies || (fault.cause.type !== "stop" && !isOfReply(change)) ? fault : null;
 }
 
-function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fault, Passed> {
+function checkAlone(given: Given): Either<Fault, Passed> {
+  let passed: Passed = { state: undefined, snapshot: null, restores: 0, changesState: false, warnings: [] };
+  let offset = 0;
+  do {
+    const segment = segmentOf(given, offset, passed.snapshot);
+    const verdict = checkSegment(segment);
+    if (E.isLeft(verdict)) {
+      return E.left({
+        ...verdict.left,
+        position: offset + verdict.left.position,
+        matched: offset + verdict.left.matched,
+      });
+    }
+    const { changesState, restores, warnings } = verdict.right;
+    passed = {
+      ...verdict.right,
+      restores: passed.restores + restores,
+      changesState: passed.changesState || changesState,
+      // Later segments would repeat each warning with other commands in it.
+      warnings: passed.warnings.length > 0 ? passed.warnings : warnings,
+    };
+    offset += segment.history.commands.length;
+  } while (offset < given.history.commands.length);
+  return E.right(passed);
+}
+
+function checkSegment(given: Given, dates: DateReplacement = "nowhere"): Either<Fault, Passed> {
   const { fault, frozen, subject, trace } = withWrappedGlobals(dates, ({ frozen, within }) => {
     const subject = subjectOf(given, within);
     return { ...findFault(subject), frozen, subject };
@@ -64,7 +94,7 @@ function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fa
   const ofDate = triesDates ? faultOfNewDate(given) : null;
   // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node.
   const isContradiction = triesDates && ofDate === null && fault !== null && "functions" in fault.cause;
-  if (isContradiction) return checkAlone(given, "everywhere");
+  if (isContradiction) return checkSegment(given, "everywhere");
   if (ofDate !== null && ofDate !== "unknown" && ofDate.position <= (fault?.position ?? Infinity)) {
     return E.left(ofDate);
   }
@@ -82,6 +112,7 @@ function checkAlone(given: Given, dates: DateReplacement = "nowhere"): Either<Fa
   }
   return E.right({
     state: trace.state,
+    snapshot: trace.checkpoints.get(trace.end)?.snapshot ?? null,
     restores: trace.checkpoints.size,
     changesState: changesState(subject, trace),
     warnings,

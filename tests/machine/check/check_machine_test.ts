@@ -1,6 +1,7 @@
 // `checkMachine` with given commands.
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import type { HostMachine } from "../../../effects/host/mod.ts";
+import { segmentOf } from "../../../effects/machine/check/segments.ts";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { captureWarnings } from "../../host/sole_host.ts";
@@ -179,6 +180,19 @@ landingTest("the work of checkMachine grows linearly, also if each reply is the 
     return work;
   });
   assertLess(large, 4 * small);
+});
+
+landingTest("checkMachine keeps the replies of only one part of a long history, and still names a late fault", () => {
+  const many = Array.from({ length: 45_000 }, (_, n): Command => ({ op: "put", key: "k", n }));
+  const counter = (faultAt: number): Machine => ({
+    initial: 0,
+    apply: (count, { n }, index) => [count + 1, n === faultAt ? Math.random() : index - n],
+  });
+  assertEquals(checkMachine(counter(-1), { commands: many }).state, many.length);
+  assertMatch(errorOf(counter(20_000), { commands: many }), /at commands\[20000\], .*n: 20000.*Math\.random/s);
+  const history = { start: null, commands: many.map((_, index) => ({ index, data: new Uint8Array() })) };
+  const given = { history: { ...history, recorded: 0, snapshots: new Map(), nameOf: String } };
+  assertLess(segmentOf(Object(given), 0, null).history.commands.length, many.length / 2);
 });
 
 landingTest("checkMachine compares a chain that is deeper than the stack", () => {
