@@ -15,7 +15,6 @@ import { type Random, randomName } from "../../base/random/random.ts";
 import { type ClientError, failureOf, type NodeRequest } from "./attempt.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type RetryingSender } from "./retrying_sender.ts";
-import { VALUES_TYPE } from "./value_encoding.ts";
 
 /** The kind of request that one batcher sends. */
 export interface RequestKind {
@@ -32,6 +31,7 @@ interface BatcherParts {
 /** The headers of a single request. They are a plain object, because `Headers` for each call of a batch would be slow. */
 export interface CallHeaders {
   readonly "content-type": string;
+  readonly accept: string;
   readonly authorization?: string;
   /** The caller's own key. */
   readonly "idempotency-key"?: string;
@@ -288,7 +288,7 @@ export class Batcher {
   }
 
   #request(call: Call, { key, session }: Identity, extra: NodeRequest["parameters"]): NodeRequest {
-    const headers = new Headers({ ...call.headers, accept: `${VALUES_TYPE}, */*` });
+    const headers = new Headers({ ...call.headers });
     // A command in a session also has a key, because middleware may require or log one.
     if (key !== undefined) headers.set("idempotency-key", key);
     const parameters = { ...this.#kind.parameters, ...extra };

@@ -73,10 +73,10 @@ type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" 
 export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
-  acceptsValues: boolean,
+  acceptsSnapshots: boolean,
 ): AsyncGenerator<ServerEvent<string>, void, void> {
   for await (const given of events) {
-    const isSent = given.type !== "Snapshot" || (yield* encodeChunks(given.chunks, acceptsValues));
+    const isSent = given.type !== "Snapshot" || (yield* encodeChunks(given.chunks, acceptsSnapshots));
     const event: WatchEvent<Command, Reply> = isSent
       ? given
       : { type: "Missed", index: given.index, epoch: given.epoch };
@@ -90,9 +90,9 @@ export async function* encodeWatchEvents<Command, Reply>(
 /** Returns false, having sent nothing, if the client cannot read the snapshot. */
 async function* encodeChunks(
   chunks: AsyncIterable<Bytes>,
-  acceptsValues: boolean,
+  acceptsSnapshots: boolean,
 ): AsyncGenerator<ServerEvent<string>, boolean, void> {
-  let isReadable = acceptsValues;
+  let isReadable = acceptsSnapshots;
   for await (const chunk of chunks) {
     isReadable ||= new TextDecoder().decode(chunk.subarray(0, HEADER.length)) !== HEADER;
     if (!isReadable) return false;

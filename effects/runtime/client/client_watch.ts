@@ -10,7 +10,7 @@ import { type ClientRejected, openEventStream } from "./attempt.ts";
 import { type ClientCodec, positionOf, WatchDecoder } from "./client_codec.ts";
 import { backOff, NodeSelector, type NodeUrls, type SenderParts } from "./retrying_sender.ts";
 import { MEMBERS_FIELD } from "./routing_hints.ts";
-import { VALUES_TYPE } from "./value_encoding.ts";
+import { acceptedBy, SNAPSHOT_TYPE } from "./value_encoding.ts";
 
 /** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */
 export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
@@ -151,7 +151,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     if (E.isLeft(headers)) {
       return yield { event: { type: "Rejected", reason: "InvalidRequest", message: headers.left } };
     }
-    headers.right.set("accept", `text/event-stream, ${VALUES_TYPE}`);
+    headers.right.set("accept", `text/event-stream, ${SNAPSHOT_TYPE}, ${acceptedBy(codec.command, codec.reply)}`);
     if (lastId !== undefined) headers.right.set("last-event-id", lastId);
     const path = `watch?snapshot=${snapshot}${after === undefined ? "" : `&after=${after}`}`;
     const timeout = new AbortController();

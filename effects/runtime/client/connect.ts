@@ -23,7 +23,7 @@ import { Batcher, type CallHeaders, type RequestKind } from "./batcher.ts";
 import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
-import { asPlainJson, mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
+import { acceptedBy, asPlainJson, mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 
@@ -163,7 +163,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       const body = request.requestCodec.encode(request.input);
       if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
       // The token is fetched now, because it may depend on the caller's async context.
-      const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request.key);
+      const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request);
       // A copy, because the call may wait in a queue while the codec reuses its buffer.
       return { request, body: new Uint8Array(body), headers, signal, timeoutMs };
     }, invalidRequest);
@@ -230,11 +230,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   /** Consecutive calls mostly have the same headers, so those are built and checked only once. */
-  #callHeaders(mediaType: string, key: string | undefined): CallHeaders {
-    const token = this.#token();
+  #callHeaders<Input, Output>(mediaType: string, { key, responseCodec }: Exchange<Input, Output>): CallHeaders {
+    const [accept, token] = [acceptedBy(responseCodec), this.#token()];
     let last = this.#lastHeaders;
-    if (last === undefined || last.token !== token || last.headers["content-type"] !== mediaType) {
-      last = this.#lastHeaders = { token, headers: checked({ "content-type": mediaType, ...authorization(token) }) };
+    if (last?.headers["content-type"] !== mediaType || last.headers.accept !== accept || last.token !== token) {
+      const headers = checked({ "content-type": mediaType, accept, ...authorization(token) });
+      last = this.#lastHeaders = { token, headers };
     }
     return key === undefined ? last.headers : checked({ ...last.headers, "idempotency-key": key });
   }

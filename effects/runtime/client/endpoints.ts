@@ -33,7 +33,7 @@ import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";
-import { acceptsValues, codecFor, mediaTypeOf } from "./value_encoding.ts";
+import { accepts, codecFor, mediaTypeOf, SNAPSHOT_TYPE } from "./value_encoding.ts";
 
 /** The methods of a node that `clientHandler` uses. */
 export type ServedNode<Command, Reply, Query, Answer> =
@@ -130,7 +130,7 @@ function watch<Command, Reply, Query, Answer>(
           encodeWatchEvents(
             node.watch({ after: index, epoch, snapshot: snapshot === "true", signal }),
             { command: codecFor(request, codec.command), reply: codecFor(request, codec.reply) },
-            acceptsValues(request),
+            accepts(request, SNAPSHOT_TYPE),
           ),
       );
     }),

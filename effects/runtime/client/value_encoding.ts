@@ -12,14 +12,22 @@ import { isTagged } from "../../machine/values/format.ts";
 
 export const VALUES_TYPE = "application/vnd.raftfold.values";
 
-export function acceptsValues({ headers }: Request): boolean {
-  return headers.get("accept")?.includes(VALUES_TYPE) ?? false;
+/** A watch asks for snapshots in that encoding by this type, because the machine reads them, and not the client's codec. */
+export const SNAPSHOT_TYPE = "application/vnd.raftfold.snapshot";
+
+export function accepts({ headers }: Request, mediaType: string): boolean {
+  return headers.get("accept")?.includes(mediaType) ?? false;
+}
+
+/** The `Accept` header of a client. A codec such as `jsonCodec` cannot read the exact encoding, so it must not ask for it. */
+export function acceptedBy(...codecs: readonly Codec<unknown>[]): string {
+  return codecs.some((codec) => plainJsonOf(codec) === codec) ? "*/*" : `${VALUES_TYPE}, */*`;
 }
 
 /** The variant of `codec` whose bytes the sender of `request` can read. */
 export function codecFor<A>(request: Request, codec: Codec<A>): Codec<A> {
   const plain = plainJsonOf(codec);
-  if (plain === codec || acceptsValues(request)) return codec;
+  if (plain === codec || accepts(request, VALUES_TYPE)) return codec;
   const encode = (value: A): Bytes => {
     try {
       return plain.encode(value);

@@ -26,6 +26,7 @@ async function served({ batches = false, isJsonOnly = false } = {}) {
   const client = connect({ nodes: ["http://localhost"], codec: echo().codec, clock, fetch });
   return {
     client,
+    jsonClient: () => connect({ nodes: ["http://localhost"], codec: JSON_ONLY, clock, fetch }),
     node,
     run,
     curl: (path: string, init?: RequestInit) => run(fetch(`http://localhost${path}`, init)),
@@ -101,4 +102,16 @@ Deno.test("a client that does not ask for exact values gets plain JSON, or an er
   assertMatch(await refused.text(), /JSON cannot hold .*bigint.*only to a client that accepts/);
   await run(node.compact());
   assertMatch(await firstEvent(after), /^data: \{"type":"Missed"\}/);
+});
+
+Deno.test("a client whose codec reads only JSON does not ask for exact values", async () => {
+  await using world = await served();
+  const { first, node, run } = world;
+  const client = world.jsonClient();
+  const after = node.status().applied;
+  right(await run(node.propose({ a: 1, b: undefined })));
+  assertObjectMatch(await first(client.watch({ after })), { type: "Applied", command: { a: 1 } });
+  await run(node.compact());
+  assertEquals((await first(client.watch({ after }))).type, "Snapshot");
+  client.close();
 });
