@@ -48,8 +48,8 @@ export interface Profile {
   readonly presence?: Presence;
   /** Sent to a recipient that is leaving, once the node has stored its removal. */
   readonly roster?: Roster;
-  /** Set if the node compares sampled marks. Releases before 0.15.0 ignore a response that has any. */
-  readonly hasSamples?: boolean;
+  /** Set if the node exchanges marks. 0.15.0 announces `hasSamples` instead, for hashes of another kind. */
+  readonly hasMarks?: boolean;
 }
 
 /** What any future leader must know from an ephemeral member to choose the voters. */

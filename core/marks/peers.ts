@@ -1,48 +1,83 @@
-// Compares the sampled marks of several nodes. A difference is only reported, because the majority may be the nodes that
-// run the changed code.
-import type { Option } from "fp-ts/lib/Option.js";
+// Compares the hashes that several nodes have for the same log entry, and decides whether one of them may go on.
 import type { NodeId } from "../entry.ts";
-import { O } from "../fp_ts.ts";
-import type { Mark } from "./mark.ts";
+import { isSameState, type Mark } from "./mark.ts";
 
 /** A node's hashes by log index. */
 export type Hashes = ReadonlyMap<number, string>;
 
+/** The hashes of several nodes for one entry. */
+export type Votes = ReadonlyMap<NodeId, string>;
+
+/** Why a node must not serve its state. */
+export type Verdict =
+  /** A majority of the voters has the state of `mark`, and this node has another. */
+  | { readonly type: "Outvoted"; readonly mark: Mark; readonly majority: readonly NodeId[] }
+  /** No state can reach a majority, even with the voters that have no hash at `index`. */
+  | { readonly type: "Split"; readonly index: number };
+
+/** What the votes for one entry mean for a node that has one of them. */
+export type Tally =
+  /** Its state has a majority. */
+  | { readonly type: "Confirmed" }
+  /** Silent voters could still decide. */
+  | { readonly type: "Open" }
+  | { readonly type: "Outvoted"; readonly majority: readonly NodeId[] }
+  | { readonly type: "Split" };
+
 export interface PeerDifference {
   readonly index: number;
-  /** The nodes that have the same hash at `index`, the largest group first. There are at least two groups. */
+  /** The nodes that have the same state at `index`, the largest group first. There are at least two groups. */
   readonly groups: readonly (readonly NodeId[])[];
-  /** The last earlier index at which all of these nodes have the same hash. */
-  readonly matchedAt: Option<number>;
 }
 
-/** The marks that peers have too. A node takes a `whole` one alone, and the replica check compares digests. */
-export function samplesOf(marks: readonly Mark[]): Hashes {
-  return new Map(marks.filter(({ kind }) => kind === "sample").map(({ hash, index }) => [index, hash]));
+/** `own` is the node's hash. Learners have no vote, but they can be outvoted. */
+export function tallyVotes(own: string, votes: Votes, voters: readonly NodeId[]): Tally {
+  const cast = [...votes].filter(([id]) => voters.includes(id));
+  const isMajority = (count: number): boolean => 2 * count > voters.length;
+  const supporters = (hash: string): readonly NodeId[] =>
+    cast.filter(([, other]) => isSameState(hash, other)).map(([id]) => id);
+  const friends = supporters(own);
+  if (isMajority(friends.length)) return { type: "Confirmed" };
+  const parties = cast.map(([id, hash]) => [id, ...supporters(hash).filter((other) => other !== id)]);
+  const majority = parties.find((party) => isMajority(party.length) && !party.some((id) => friends.includes(id)));
+  if (majority !== undefined) return { type: "Outvoted", majority };
+  const silent = voters.length - cast.length;
+  const isOpen = cast.length === 0 || parties.some((party) => isMajority(party.length + silent));
+  return { type: isOpen ? "Open" : "Split" };
 }
 
 /**
- * Finds an index at which the samples differ: the earliest of those that the most nodes have. A later match settles
- * nothing, because that sample may have missed the difference.
+ * Judges each of the node's marks, the latest first. A later match settles nothing, because a sample may have missed the
+ * difference. Returns null if the node may serve.
  */
-export function compareSamples(samples: ReadonlyMap<NodeId, Hashes>): Option<PeerDifference> {
-  const compared = byIndex(samples).map(([index, hashes]) => ({ index, hashes, groups: groupsOf(hashes) }));
-  const found = compared
-    .filter(({ groups }) => groups.length > 1)
-    .sort((a, b) => b.hashes.size - a.hashes.size || a.index - b.index)
-    .at(0);
-  if (found === undefined) return O.none;
-  const matched = compared.find(({ groups, hashes, index }) =>
-    index < found.index && groups.length === 1 && found.groups.flat().every((id) => hashes.has(id))
-  );
-  const groups = [...found.groups].sort((a, b) => b.length - a.length);
-  return O.some({ index: found.index, groups, matchedAt: O.fromNullable(matched?.index) });
+export function verdictOf(
+  id: NodeId,
+  marks: ReadonlyMap<NodeId, readonly Mark[]>,
+  voters: readonly NodeId[],
+): Verdict | null {
+  const verdicts = (marks.get(id) ?? []).toReversed().flatMap((own): readonly Verdict[] => {
+    const comparable = comparableWith(own, marks);
+    const tally = tallyVotes(own.hash, votesOf(comparable), voters);
+    if (tally.type === "Split") return [{ type: "Split", index: own.index }];
+    if (tally.type !== "Outvoted") return [];
+    const { hash } = comparable.get(tally.majority[0]) ?? own;
+    return [{ type: "Outvoted", mark: { ...own, hash }, majority: tally.majority.toSorted((a, b) => a - b) }];
+  });
+  return verdicts.find(({ type }) => type === "Outvoted") ?? verdicts.at(-1) ?? null;
+}
+
+/** The first of the node's marks for which any peer has another state, even if that decides nothing. */
+export function differenceAmong(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]>): PeerDifference | null {
+  for (const own of marks.get(id) ?? []) {
+    const votes = votesOf(comparableWith(own, marks));
+    if ([...votes.values()].every((hash) => isSameState(hash, own.hash))) continue;
+    return { index: own.index, groups: groupsOf(votes).toSorted((a, b) => b.length - a.length) };
+  }
+  return null;
 }
 
 /** The nodes' hashes at each index, the latest index first. */
-export function byIndex(
-  nodes: ReadonlyMap<NodeId, Hashes>,
-): readonly (readonly [number, ReadonlyMap<NodeId, string>])[] {
+export function byIndex(nodes: ReadonlyMap<NodeId, Hashes>): readonly (readonly [number, Votes])[] {
   const all = new Map<number, Map<NodeId, string>>();
   for (const [id, hashes] of [...nodes].sort(([a], [b]) => a - b)) {
     for (const [index, hash] of hashes) all.set(index, (all.get(index) ?? new Map()).set(id, hash));
@@ -50,7 +85,22 @@ export function byIndex(
   return [...all].sort(([a], [b]) => b - a);
 }
 
-/** Groups the nodes that have the same hash. */
-export function groupsOf(hashes: ReadonlyMap<NodeId, string>): readonly (readonly NodeId[])[] {
-  return [...new Set(hashes.values())].map((hash) => [...hashes.keys()].filter((id) => hashes.get(id) === hash));
+/** Groups the nodes that have the same state. */
+export function groupsOf(votes: Votes): readonly (readonly NodeId[])[] {
+  const hashes = [...votes.values()];
+  const firsts = hashes.map((hash) => hashes.findIndex((first) => isSameState(first, hash)));
+  return [...new Set(firsts)].map((first) => [...votes.keys()].filter((_, i) => firsts[i] === first));
+}
+
+/** Each node's mark for the same entry, if it was computed in the same way. A `digest` may change with `appVersion`. */
+function comparableWith(own: Mark, marks: ReadonlyMap<NodeId, readonly Mark[]>): ReadonlyMap<NodeId, Mark> {
+  const isComparable = ({ appVersion, index, kind, term }: Mark): boolean =>
+    index === own.index && term === own.term && kind === own.kind &&
+    (kind !== "digested" || appVersion === own.appVersion);
+  const ordered = [...marks].sort(([a], [b]) => a - b);
+  return new Map(ordered.flatMap(([id, ofNode]) => ofNode.filter(isComparable).map((mark) => [id, mark])));
+}
+
+function votesOf(marks: ReadonlyMap<NodeId, Mark>): Votes {
+  return new Map([...marks].map(([id, { hash }]) => [id, hash]));
 }

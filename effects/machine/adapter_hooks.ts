@@ -1,18 +1,17 @@
 // What `stateMachineOf` offers a node besides the public `StateMachine`.
+import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
 
 /** A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`. Wrappers must pass it on. */
 export const ADAPTER_HOOKS: unique symbol = Symbol.for("raftfold.adapterHooks");
 
 export interface AdapterHooks {
-  /**
-   * Hashes the state at `index`, or returns null if that is impossible. Absent if the machine has a `stateCodec`, which may
-   * leave out caches that differ between nodes.
-   */
-  readonly hashState?: (kind: "sample" | "whole", index: number) => string | null;
-  /** Like `hashState`, but it sees into every value that the default codec keeps, and never fails for a cycle. */
-  readonly hashValue?: (kind: "sample" | "whole", index: number) => string | null;
-  /** The adapter's own methods. A wrapper that replaces one may leave out a cache, so the hashes and `tick` then do not apply. */
+  /** How the state is hashed for marks. `hash` captures it before it returns, and resolves with null if it cannot. */
+  readonly marking?: {
+    readonly state: Hashable["state"];
+    readonly hash: (kind: MarkKind, index: number) => Promise<string | null>;
+  };
+  /** The adapter's own methods. A wrapper that replaces one may leave out a cache, so `marking` and `tick` then do not apply. */
   readonly snapshotMethods?: Readonly<Record<"snapshot" | "restore", unknown>>;
   /** Copies a reply, so that its holders cannot change it for each other. */
   readonly copy: <A>(value: A) => A;
@@ -44,7 +43,7 @@ export function adapterHooksOf(machine: object): AdapterHooks | undefined {
     if (typeof hooks !== "object" || typeof hooks?.copy !== "function") return undefined;
     const { snapshotMethods }: AdapterHooks = hooks;
     const isReplaced = Object.entries(snapshotMethods ?? {}).some(([name, own]) => Reflect.get(machine, name) !== own);
-    return isReplaced ? { ...hooks, hashState: undefined, hashValue: undefined, tick() {} } : hooks;
+    return isReplaced ? { ...hooks, marking: undefined, tick() {} } : hooks;
   } catch {
     return undefined;
   }

@@ -16,6 +16,7 @@ import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
 import { adapterHooksOf } from "../machine/adapter_hooks.ts";
+import { readChoice } from "../machine/marks/keep_state.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { orThrow, reasonOf } from "../base/problem.ts";
@@ -62,7 +63,6 @@ import { notifyStart } from "./node/contract/start_phase.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
 import { isStateOutdated } from "./storage/outdated_state.ts";
 import { decodeNodeOptions, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
-import { whyStrictReplayIsRefused } from "./node/replica/marks.ts";
 
 /**
  * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
@@ -140,10 +140,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const complete = completeSettings({ ...monitored, logger, ...containObservers(monitored, logger) });
   const options = orThrow(pipe(
     checkSettings(complete),
-    E.flatMap(() => {
-      const refusal = whyStrictReplayIsRefused(complete.stateMachine, complete);
-      return refusal === null ? E.right(undefined) : E.left(`Cannot start: ${refusal}`);
-    }),
+    E.flatMap(() => E.tryCatch(readChoice, reasonOf)),
     E.flatMap(() => pipe(reducerOptions(complete), E.mapLeft(({ message }) => message))),
     E.mapLeft((message) => new StartFailure({ type: "Settings", message })),
   ));

@@ -33,6 +33,7 @@ import "../core/leadership/resignation_test.ts";
 import "../core/leadership/work_test.ts";
 import "../core/lease_test.ts";
 import "../core/log_test.ts";
+import "../core/marks/guard_test.ts";
 import "../core/marks/marks_test.ts";
 import "../core/options_test.ts";
 import "../core/properties/conf_change_bytes_test.ts";

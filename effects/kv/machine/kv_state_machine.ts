@@ -8,6 +8,7 @@ import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runti
 import { notifyStart, ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import type { Batch, QueriedAt, StateMachine, WatchHooks } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
+import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
 import { CommandEngine } from "../engine/engine.ts";
 import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
@@ -131,6 +132,7 @@ export function kvStateMachine(
       swept.length === 0
         ? undefined
         : { type: "Ran", replies: [], changes: swept.map((key) => ({ type: "Deleted", cf: "default", key })) },
+    ...{ [HAS_FIXED_RULES]: true },
     digest: () => digestOf(store.snapshot()),
     snapshot: () => store.snapshot(),
     restore: async (chunks, at) => await scheduler.run(replaceState(() => store.restore(chunks, at))),

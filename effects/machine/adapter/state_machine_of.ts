@@ -12,7 +12,7 @@ import { requireMachine } from "../machine_option.ts";
 import { copyData } from "../values/copy.ts";
 import { commandCodec, optionalCodec, plainWhile, replyCodec } from "./node_codecs.ts";
 import { SlicedSnapshots } from "./snapshots.ts";
-import { hashState, hashValue } from "./state_hash.ts";
+import { hashReplica } from "../marks/state_marks.ts";
 
 /**
  * Runs a machine of `startHost` under `startNode` or `simulate`. The result holds one node's state, so call this function
@@ -70,8 +70,17 @@ export function stateMachineOf<
   };
   const hooks: AdapterHooks = {
     copy: copyData,
-    hashState: machine.stateCodec === undefined ? (kind, index) => hashState(replica.state, kind, index) : undefined,
-    hashValue: machine.stateCodec === undefined ? (kind, index) => hashValue(replica.state, kind, index) : undefined,
+    marking: {
+      state: machine.stateCodec === undefined ? "plain" : "encoded",
+      async hash(kind, index) {
+        const steps = hashReplica(replica, (machine as HostMachine<unknown, unknown, unknown>).stateCodec, kind, index);
+        const slice = node?.newSlice();
+        for (let step = steps.next();; step = steps.next()) {
+          if (step.done) return step.value;
+          if (slice?.isOver) await slice.pause();
+        }
+      },
+    },
     snapshotMethods,
     dependsOnFormat: replica.dependsOnFormat,
     attach: (running) => void (node = running),

@@ -9,7 +9,6 @@ import { localCause, type Observation } from "./observation.ts";
 const LOGGED_AT_SOURCE: readonly (string | undefined)[] = [
   undefined,
   "DiskFull",
-  "ReplayDiffers",
   "ReplicasDiffer",
   "SlowLeader",
 ];

@@ -152,7 +152,6 @@ export type AlertCode =
   | "DirectoryDeleted"
   | "DiskFull"
   | "NoRoomToApply"
-  | "ReplayDiffers"
   | "ReplicasDiffer"
   | "SlowLeader"
   | "UnreadableState";

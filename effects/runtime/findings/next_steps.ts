@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { newestExpect } from "../../../core/forming/wanted_voters.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { nodesOf } from "./affected_nodes.ts";
-import { REPLAY_ADVICE, replicaAdvice } from "./difference_advice.ts";
+import { replicaAdvice } from "./difference_advice.ts";
 import type { AlertCode, Cause, Finding } from "./finding.ts";
 
 /** What the advice depends on besides the findings. */
@@ -101,9 +101,7 @@ function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
   ];
 }
 
-/** The advice for a changed replay covers the peers that differ because of it. */
 function resolveDifference({ findings, protocols }: Trouble): Steps {
-  if (alerted(findings, "ReplayDiffers").length > 0) return [REPLAY_ADVICE];
   return alerted(findings, "ReplicasDiffer").length > 0 ? [replicaAdvice(protocols)] : [];
 }
 

@@ -130,7 +130,9 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
     try {
       const options = requestOptions(given);
-      if (options.consistency === "stale") return Promise.resolve(this.#query(ask, options));
+      if (options.consistency === "stale" && applier.dispute === null) {
+        return Promise.resolve(this.#query(ask, options));
+      }
       const askLater = this.#hasProgramQuery ? bindContext(ask) : ask;
       return reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
     } catch (error) {

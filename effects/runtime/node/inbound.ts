@@ -301,7 +301,7 @@ export class Inbound implements WatchingHandler {
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
     const { cluster, engine, integrity, snapshots } = this.#parts;
     if (cluster.received(from) === null) {
-      if (isRepairSnapshot(message)) return integrity.repair.received(message.snapshot);
+      if (isRepairSnapshot(message)) return integrity.repair.received(from, message.snapshot);
       this.#storedSnapshots.add(message);
       engine.receive([message], () => {}); // This runs a whole turn.
     }

@@ -46,7 +46,7 @@ import { Events } from "./state/events.ts";
 import { describeStop, stopReason } from "./contract/failures.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
-import { Marks } from "./replica/marks.ts";
+import { type Marks, startMarks } from "./replica/marks.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
@@ -126,7 +126,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly probes: PeerProbes;
   readonly disk: DiskWatch;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
-  readonly #marks: Marks;
+  readonly #marks: Marks | null;
   readonly compaction: Compaction<Command, Reply, Query, Answer>;
   readonly integrity: Integrity;
   readonly time: ClusterClock;
@@ -223,12 +223,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, applier, disk, machine, network, offers, onOutrun },
       node.snapshot,
     );
-    const marks = this.#marks = new Marks({
-      ...context,
-      ...{ applier, cluster, disk, machine },
-      onDifference: (difference) => this.integrity.replayDiffers(difference),
-    });
-    this.compaction = new Compaction({ ...context, applier, disk, machine, marks, probes, snapshots });
+    const marks = this.#marks = startMarks({ ...context, applier, cluster, disk, machine, network, snapshots });
+    this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({
       ...context,
       ...{ applier, cluster, machine, marks, network, snapshots },
@@ -244,7 +240,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
     const requests = this.requests = new Requests({ ...context, clients });
     const arrivals = this.#arrivals = new Arrivals(() => this.#arrivalAt(time.best()), tickMs);
-    const queue = this.writeQueue = new WriteQueue({ ...context, arrivals, disk, machine, requests });
+    const queue = this.writeQueue = new WriteQueue({ ...context, applier, arrivals, disk, machine, requests });
     this.earlyCommands = new EarlyCommands({ ...context, cluster, machine, queue, requests });
     const writes = this.writes = new Writes({
       ...context,
@@ -476,7 +472,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.network.timing.endTurn(); // before the disk, so that the leader's fsync overlaps with replication
     this.persistence.flush();
     const { snapshot } = this.node.log;
-    if (snapshot.index !== this.#compacted) {
+    if (snapshot.index !== this.#compacted && snapshot.index > 1) { // `Compaction` discards entry 1 only in memory
       this.#compacted = snapshot.index;
       this.context.storage.compact(snapshot); // after the turn's entries are written
     }
@@ -515,7 +511,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   timeAdvancing(from: number, to: number): void {
     this.integrity.check.timeAdvancing(from, to);
-    this.#marks.timeAdvancing(from, to);
+    this.#marks?.timeAdvancing(from, to);
   }
 
   batchApplied(batch: ApplyBatch<Command, Reply>): void {
@@ -536,7 +532,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   reconfigured(configuration: ConfigurationIds, index: number): void {
     const { events, system } = this.context;
-    this.#marks.reconfigured();
+    this.#marks?.reconfigured();
     this.network.updateAddresses();
     this.cluster.recordChanged();
     this.earlyCommands.review();
@@ -547,8 +543,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   restored(snapshot: Snapshot, isRepair: boolean): void {
-    this.#marks.restored();
-    this.integrity.restored(snapshot.index, isRepair);
+    this.integrity.restored(snapshot, isRepair);
     this.writes.snapshotRestored(snapshot);
     this.changeRequests.restored();
     this.history.restored({ index: snapshot.index, time: this.applier.time });
@@ -594,7 +589,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       }
       this.snapshots.room.tick();
       this.#adapter?.tick(this.settings.tickMs);
-      this.#marks.tick();
+      this.#marks?.tick();
       this.integrity.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
@@ -656,8 +651,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     await Promise.all([this.network.transport?.close(), this.closeMonitor?.()]);
     await this.persistence.idle();
     try {
-      const isMarked = reason.type === "Closed" && this.#marks.isOn;
-      const metadata = isMarked ? await this.#marks.metadataAtClose() : this.cluster.local.metadata;
+      const marks = reason.type === "Closed" ? this.#marks : null;
+      const metadata = marks === null ? this.cluster.local.metadata : await marks.metadataAtClose();
       if (reason.type === "Closed") saveMetadata(storage, { ...metadata, stoppedAt: journal.now });
       if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
         saveMetadata(storage, { ...metadata, rolledBack: true });

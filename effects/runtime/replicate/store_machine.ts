@@ -18,6 +18,7 @@ import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
 import { jsonCodec } from "../../machine/json_codec.ts";
 import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { Batch, Codec, StateMachine } from "../../machine/state_machine.ts";
+import { HAS_FIXED_RULES } from "../node/replica/mark_hashes.ts";
 import { FrozenJson, serialize } from "./frozen_json.ts";
 import type { Patch } from "./json_patch.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
@@ -137,6 +138,7 @@ interface Staged {
 
 export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null, void> {
   readonly codec: StateMachine<StoreCommand, StoreReply>["codec"] = { command: COMMAND_CODEC, reply: REPLY_CODEC };
+  readonly [HAS_FIXED_RULES]: true = true;
   readonly json: FrozenJson = new FrozenJson();
   /** The number of applied commits. */
   revision = 0;

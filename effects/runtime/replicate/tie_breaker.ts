@@ -6,6 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
+import { HAS_FIXED_RULES } from "../node/replica/mark_hashes.ts";
 import { TIE_BREAKER_APP_VERSION } from "../node/state/cluster_record.ts";
 import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
@@ -50,6 +51,7 @@ const NEEDS_REDUCER = "The log holds actions of raftfold 0.2.0, which a tie-brea
 
 /** Behaves as the state machine of `runOnLeader` or of `replicate`, whichever has written the data that arrives. */
 class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void> {
+  readonly [HAS_FIXED_RULES] = true;
   readonly codec: StateMachine<Command, StoreReply>["codec"];
   readonly #job = new FenceMachine();
   readonly #store: StoreMachine;

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
+import { checksum } from "../../wire/checksum.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -165,6 +166,29 @@ export class Sessions {
     if (this.#time.now === 0 || this.#sessions.size <= this.#limits.sessions) return null;
     for (const { time } of this.#sessions.values()) return this.#time.due(time);
     return null;
+  }
+
+  /** A hash of the replies that retries would get, or "" if the table is empty. It is stored in marks. */
+  hashReplies(): string {
+    let sum = 0;
+    for (const { replies, used } of this.#sessions.values()) {
+      for (const { reply, sequence } of replies.values()) {
+        sum = sum + Math.imul(checksum(reply) + 1, 2 * (used + sequence) + 1) >>> 0;
+      }
+    }
+    return this.#sessions.size === 0 ? "" : sum.toString(16);
+  }
+
+  /** Makes retries fail instead of getting a cached reply. Their commands stay deduplicated. */
+  forgetReplies(): void {
+    for (const [name, stored] of this.#sessions) {
+      const session = { ...stored, replies: new Map(stored.replies) };
+      // Peers would still apply a command that fills a gap, so this node must not count it as acknowledged.
+      while (session.replies.delete(session.acknowledged + 1)) session.acknowledged++;
+      for (const kept of session.replies.values()) kept.reply = NO_BYTES;
+      this.#sessions.set(name, session);
+      this.#replies.used(name, session);
+    }
   }
 
   /** The records that changed since the last call. */

@@ -1,55 +1,40 @@
-import { assert, assertEquals } from "@std/assert";
-import { NO_BYTES, ORIGIN } from "../../../core/entry.ts";
-import { O } from "../../../core/fp_ts.ts";
-import { Log } from "../../../core/log.ts";
-import { type Mark, type MarkKind, markKinds, marksToCheck, withMark } from "../../../core/marks/mark.ts";
-import { compareSamples } from "../../../core/marks/peers.ts";
-import { beginReplay, checkNextMark, isInDoubt, type Replay } from "../../../core/marks/replay.ts";
+import { assertEquals } from "@std/assert";
+import { isSameState, type Mark, markKinds, marksToCheck, marksToStore, withMark } from "../../../core/marks/mark.ts";
+import { differenceAmong } from "../../../core/marks/peers.ts";
 import { afterHashing, initialSchedule, isMarkDue, type Occasion } from "../../../core/marks/schedule.ts";
-
-function mark(index: number, kind: MarkKind = "sample", rest: Partial<Mark> = {}): Mark {
-  return { index, term: 1, kind, hash: `h${index}`, appVersion: 0, skipped: [], ...rest };
-}
+import { mark, START } from "./guards.ts";
 
 const indexesOf = (marks: readonly Mark[]): readonly number[] => marks.map(({ index }) => index);
 
-Deno.test("a plain state always has marks, and a digest only for a strict node", () => {
-  const base = { hasPlainState: false, hasDigest: false, isDurable: false, isStrict: false, integrityCheckMs: 1 };
-  const plain = { ...base, hasPlainState: true, hasDigest: true };
-  assertEquals(
-    [base, plain, { ...base, hasDigest: true }, { ...base, hasDigest: true, isStrict: true }].map(markKinds),
-    ["NoHash", { running: "sample", closing: "whole" }, "NotStrict", { running: "digest", closing: "digest" }],
-  );
-  assertEquals([{ ...plain, isDurable: true }, { ...plain, integrityCheckMs: 0 }].map(markKinds), [
-    "Durable",
-    "ChecksAreOff",
-  ]);
+Deno.test("a digest decides the kind of the marks, and a hidden state without one has none", () => {
+  const kinds = (hasDigest: boolean) =>
+    (["plain", "encoded", "hidden"] as const).map((state) => markKinds({ state, hasDigest })?.running);
+  assertEquals([kinds(false), kinds(true)], [["part", "decoded", undefined], ["digested", "digested", "digested"]]);
 });
 
-Deno.test("the last 16 marks are kept, and only the last of the whole state", () => {
-  const many = Array.from({ length: 20 }, (_, i) => mark(i + 1));
-  assertEquals(many.reduce(withMark, []), many.slice(4));
-  assertEquals(indexesOf([mark(1, "whole"), mark(2), mark(3, "whole")].reduce(withMark, [])), [2, 3]);
+Deno.test("one equal part of a hash suffices, but only in the same position", () => {
+  assertEquals(["a:b", "a:x", "x:b", "b:a"].map((hash) => isSameState("a:b", hash)), [true, true, true, false]);
 });
 
-Deno.test("a start checks only the marks of entries that it replays as they were", () => {
-  const entries = [1, 2, 3, 4, 5, 6].map((
-    index,
-  ) => ({ index, term: 1, type: "normal", data: NO_BYTES, size: 0 } as const));
-  const kinds = { running: "sample", closing: "whole" } as const;
-  const start = { log: Log.of(ORIGIN, entries), applied: 2, commit: 5, kinds, skipEntries: [] };
-  const stored = [
-    mark(5, "whole"),
-    mark(2),
-    mark(3),
-    mark(4, "digest"),
-    mark(4, "sample", { term: 2 }),
-    mark(6),
-    mark(7),
-  ];
-  assertEquals(indexesOf(marksToCheck(stored, start)), [3, 5]);
-  const skipping = [mark(3), mark(4), mark(5, "sample", { skipped: [4] })];
-  assertEquals(indexesOf(marksToCheck(skipping, { ...start, skipEntries: [1, 4] })), [3, 5]);
+Deno.test("the last marks are kept, and the last one of the whole state", () => {
+  const many = Array.from({ length: 20 }, (_, i) => mark(i + 1, { kind: i < 2 ? "full" : "part" }));
+  const kept = many.reduce(withMark, []);
+  assertEquals([kept, indexesOf(marksToStore(kept))], [[many[1], ...many.slice(4)], [2, 18, 19, 20]]);
+});
+
+Deno.test("a start checks the latest mark that it can, and the latest complete one", () => {
+  const useless = [mark(1), mark(5, { kind: "digest" }), mark(5, { term: 2 }), mark(6), mark(7)];
+  const check = (...marks: readonly Mark[]) => indexesOf(marksToCheck([...useless, ...marks], START));
+  assertEquals([check(), check(mark(2)), check(mark(4), mark(3))], [[], [2], [4]]);
+  assertEquals([check(mark(3, { kind: "whole" }), mark(4), mark(5)), check(mark(3), mark(4, { kind: "full" }))], [[
+    3,
+    5,
+  ], [4]]);
+});
+
+Deno.test("a mark after a newly skipped entry is not checked", () => {
+  const check = (...marks: readonly Mark[]) => indexesOf(marksToCheck(marks, { ...START, skipEntries: [1, 4] }));
+  assertEquals([check(mark(3), mark(4)), check(mark(3), mark(5, { skipped: [4] }))], [[3], [5]]);
 });
 
 Deno.test("a mark is due at common indexes, and less often for a state that is slow to hash", () => {
@@ -80,30 +65,12 @@ Deno.test("one slow hash stretches the period only a little, and several as far 
   assertEquals(periods, [20_000, 5_000, 20_000, 80_000, 320_000, 320_000]);
 });
 
-Deno.test("a replay is in doubt until its last mark has matched, and after a difference", () => {
-  const after = (...hashes: readonly (string | null)[]): Replay =>
-    hashes.reduce((replay: Replay, hash) => {
-      assert(replay.type === "Checking", replay.type);
-      return checkNextMark(replay, O.fromNullable(hash));
-    }, beginReplay([mark(3), mark(5)], 1));
-  assertEquals(after(null, "h5"), { type: "Matched", marks: [mark(5)] });
-  assertEquals(after("h3", "other"), { type: "Differs", first: 2, matchedAt: O.some(3), mark: mark(5) });
-  assertEquals([after("h3"), after("other"), after("h3", "h5"), beginReplay([], 1)].map(isInDoubt), [
-    true,
-    true,
-    false,
-    false,
-  ]);
-});
-
-Deno.test("samples differ at the earliest index that the most nodes have, whatever matches later", () => {
+Deno.test("the first difference counts, whatever matches later", () => {
   // Each letter is a node's hash at the next index, and a space stands for none.
   const compare = (...nodes: readonly string[]) => {
-    const hashesOf = (text: string) =>
-      new Map([...text].flatMap((hash, i) => hash === " " ? [] : [[i + 1, hash] as const]));
-    return O.toNullable(compareSamples(new Map(nodes.map((text, i) => [i + 1, hashesOf(text)]))));
+    const marksOf = (text: string) => [...text].flatMap((hash, i) => hash === " " ? [] : [mark(i + 1, { hash })]);
+    return differenceAmong(1, new Map(nodes.map((text, i) => [i + 1, marksOf(text)])));
   };
   assertEquals([compare("ab", "ab", "a"), compare("a ", " b")], [null, null]);
-  assertEquals(compare("axxxe", "abcde", "a cde"), { index: 3, groups: [[2, 3], [1]], matchedAt: O.some(1) });
-  assertEquals(compare("x", "y"), { index: 1, groups: [[1], [2]], matchedAt: O.none });
+  assertEquals(compare("a xxe", "abcde", "a cde"), { index: 3, groups: [[2, 3], [1]] });
 });

@@ -136,7 +136,7 @@ export const NODE_DEFAULTS = {
   requestTimeoutMs: 5_000,
   leaderPriority: 0,
   integrityCheckMs: 60_000,
-  strictReplay: false,
+  strictReplay: true,
   maxWaiting: 100_000,
   maxCommandBytes: 8 * 1024 * 1024,
 };

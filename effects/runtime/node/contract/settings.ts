@@ -138,9 +138,9 @@ export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOption
   /** The maximum size of an encoded command in bytes, up to 60 MiB. Default: 8 MiB. */
   readonly maxCommandBytes?: number;
   /**
-   * Whether the node stops if replaying its log gives another state than before the restart, instead of only reporting it.
-   * It stops before it serves that state, so the old code can still undo a changed rule. But if `apply` is not
-   * deterministic, no node can restart. See `docs/reference/integrity.md`. Default: false.
+   * Whether the node stops instead of serving a state that differs from what it had before a restart, or from what a
+   * majority has. `false` deletes the hashes that show this, and takes none. See `docs/reference/integrity.md`.
+   * Default: true.
    */
   readonly strictReplay?: boolean;
 }

@@ -70,8 +70,8 @@ export class ClusterGuard {
   readonly counters = { peersRefused: 0 };
   /** Set before the transport opens. */
   observer: HandshakeObserver | undefined;
-  /** Whether this node compares sampled marks with its peers. `Marks` sets it before the transport opens. */
-  hasSamples = false;
+  /** Whether this node exchanges marks with its peers. `Marks` sets it before the transport opens. */
+  hasMarks = false;
   readonly #parts: ClusterGuardParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -115,9 +115,9 @@ export class ClusterGuard {
     return this.#contacts.get(id)?.peer.profile?.presence;
   }
 
-  /** Whether a peer has announced that it compares sampled marks. */
-  wantsSamples(id: NodeId): boolean {
-    return this.#contacts.get(id)?.peer.profile?.hasSamples === true;
+  /** Whether a peer has announced that it exchanges marks. */
+  peerHasMarks(id: NodeId): boolean {
+    return this.#contacts.get(id)?.peer.profile?.hasMarks === true;
   }
 
   /** Whether a peer has last reported that it waits for an absent founder. */
@@ -153,7 +153,7 @@ export class ClusterGuard {
     return JSON.stringify({
       ...this.local.profile(to, this.#refusedTokens.get(to)),
       ephemeralExpect,
-      hasSamples: this.hasSamples || undefined,
+      hasMarks: this.hasMarks || undefined,
       ...this.observer?.declarationTo(to),
     });
   }

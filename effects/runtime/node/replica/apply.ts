@@ -40,7 +40,7 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
 /** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
 export type ApplyProgress = Pick<
   Applier<never, never, never, never>,
-  "index" | "isHeld" | "dequeued" | "time" | "corruption" | "backlogBytes" | "due"
+  "index" | "isHeld" | "dequeued" | "time" | "corruption" | "dispute" | "backlogBytes" | "due"
 >;
 
 /** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
@@ -60,8 +60,6 @@ export interface ApplyObserver<Command, Reply> {
 export interface ReplayCheck {
   /** In ascending order. All are committed, so the replay reaches them without a peer. */
   readonly indexes: readonly number[];
-  /** Whether queries and watches wait until the last index is checked. */
-  readonly withholdsState: boolean;
   /** Called at each index. Applying waits for the result. */
   check(): Promise<void>;
 }
@@ -94,6 +92,8 @@ export class Applier<Command, Reply, Query, Answer> {
   dequeued: number;
   /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
   corruption: string | null = null;
+  /** Why requests are refused, while the state differs from that of the peers. Applying continues. */
+  dispute: string | null = null;
   /** If the state is suspended because it is outdated or deleted, a committed index that it lacks. Otherwise 0. */
   awaitedIndex = 0;
   /** The last load of a snapshot, if it has filled the volume. */
@@ -129,9 +129,22 @@ export class Applier<Command, Reply, Query, Answer> {
     if (this.isWithheld) this.#gate.close();
   }
 
-  /** Whether clients must not see the state yet. */
+  /** Whether the replay has yet to pass its check. */
+  get isChecking(): boolean {
+    return this.#replay !== null;
+  }
+
+  /** Whether clients must not see the state. */
   get isWithheld(): boolean {
-    return this.#replay?.withholdsState === true;
+    return this.#replay !== null || this.dispute !== null;
+  }
+
+  setDispute(reason: string | null): void {
+    if (reason === this.dispute) return;
+    this.dispute = reason;
+    if (reason !== null) return this.#gate.close();
+    this.#atRest.push(() => this.#publish());
+    this.#parts.engine.wake();
   }
 
   add(entries: readonly Entry[]): void {
@@ -235,7 +248,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** Applies the queued entries, unless that is already in progress. */
   flush(): void {
     const isIdle = this.#head >= this.#queue.length && this.#snapshot === null && this.#atRest.length === 0;
-    if (this.#busy || isIdle) return;
+    if (this.#busy || (isIdle && this.#replay?.indexes[0] !== this.#index)) return;
     this.#slice.restart();
     this.#run();
   }
@@ -260,9 +273,15 @@ export class Applier<Command, Reply, Query, Answer> {
 
   async #check(replay: ReplayCheck): Promise<void> {
     await replay.check();
-    if (this.#stopped) return;
+    // A state that awaits a repair stays withheld until it is replaced.
+    if (this.#stopped || this.corruption !== null) return;
     this.checkReplay({ ...replay, indexes: replay.indexes.slice(1) });
-    if (this.#replay !== null) return;
+    this.#publish();
+  }
+
+  /** Serves the requests that have waited while the state was withheld. */
+  #publish(): void {
+    if (this.isWithheld || this.#stopped) return;
     this.#advance(this.#index);
     this.#parts.observer.appliedUpTo(this.#index, 0);
   }

@@ -13,26 +13,18 @@ import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "./disk_space.ts";
-import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 
 interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: ApplyProgress;
   readonly disk: DiskWatch;
-  readonly marks: Pick<Marks, "difference" | "isInDoubt">;
   readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
 }
 
-/**
- * The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`), or
- * while a snapshot would make a changed history permanent (`marks.ts`).
- */
+/** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
-
-const CHANGE_IS_PERMANENT = "The log has reached its limit, so a snapshot stores the state of the changed replay. " +
-  "The old code can no longer undo the change on this node";
 
 function cannotCompact(reason: string): Problem {
   return new Problem(`Cannot take a snapshot, so the log was not compacted: ${reason.replace(/\.$/, "")}.`);
@@ -66,23 +58,31 @@ export class Compaction<Command, Reply, Query, Answer> {
 
   /** A snapshot transfer can postpone compaction, and the disk can fill up, without any entry being applied. */
   tick(): void {
+    this.#discardFirstEntry();
     this.#compactIfDue();
     if (isAmple(this.#parts.disk.own) || this.#isFreeingSpace) return;
     this.#isFreeingSpace = true;
     this.#freeSpace().catch((error) => this.#parts.snapshots.failed(error)).finally(() => this.#isFreeingSpace = false);
   }
 
+  /**
+   * Without entry 1, a new member gets the snapshot, and does not apply old commands with today's code. The stored log
+   * keeps the entry, so that the node can still rebuild its state if the snapshot is damaged.
+   */
+  #discardFirstEntry(): void {
+    const { engine, machine } = this.#parts;
+    const { applied, log, snapshot } = engine.node;
+    const isWhole = log.snapshot.index === 0 && this.#compacted === 0 && machine.durability === undefined;
+    if (isWhole && O.isSome(snapshot) && applied > 1) engine.deliver({ type: "Compact", index: 1 });
+  }
+
   #compactIfDue(): void {
     const { applier, engine, settings: { compaction: limits }, machine, snapshots } = this.#parts;
     const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
     if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
-    const hasSlack = applier.index - index < TRANSFER_SLACK.entries * limits.entries &&
-      this.#bytes < TRANSFER_SLACK.bytes * limits.bytes;
-    if (hasSlack && this.#parts.marks.isInDoubt) return;
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (!snapshots.isReady) return;
-    if (this.#parts.marks.difference !== null) this.#parts.logger.log("warn", CHANGE_IS_PERMANENT);
     this.#compactNow().catch((error) => snapshots.failed(error));
   }
 

@@ -1,19 +1,24 @@
 // Reports a node's integrity problems, and decides which repair each one needs. See docs/reference/integrity.md.
 //
 // A replica is overwritten only with proof: its own checksums fail, or a majority of independent voters agree against
-// it. Otherwise the nodes only report the difference, and the operator names the right replica with `repairFrom`.
+// it. A replica with marks is never outvoted in this way, because the majority may run changed code (`marks.ts`). Without
+// proof, the operator names the right replica.
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
-import { type Differs, responseToDifference } from "../../../../core/marks/replay.ts";
+import type { Snapshot } from "../../../../core/snapshot.ts";
+import { describeDifference } from "../../../machine/marks/describe_refusal.ts";
+import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
+import type { Applier } from "./apply.ts";
+import { hasFixedRules } from "./mark_hashes.ts";
 import { wait } from "../../../base/clock/clock.ts";
-import { REPLAY_ADVICE, replicaAdvice } from "../../findings/difference_advice.ts";
+import { replicaAdvice } from "../../findings/difference_advice.ts";
 import type { AlertCode } from "../../findings/finding.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { writeEntries } from "../../../wire/entry.ts";
 import { encode } from "../../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
-import { causeAmong, describeDivergence, describeReplay, describeSamples } from "./describe_difference.ts";
+import { describeDivergence, LIKELY_CAUSE } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
 import { type Divergence, ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
@@ -28,8 +33,10 @@ const REPAIR_COOLDOWN_MS = 60 * 60_000;
 /** How long a requested repair waits for a donor that has not connected since this node's start. */
 const CONNECT_MS = 3_000;
 
+const DISPUTED = "This node serves no requests until it is repaired, because its state differs from that of its peers.";
+
 type IntegrityParts = ReplicaCheckParts & StateRepairParts & {
-  readonly applier: { readonly awaitedIndex: number };
+  readonly applier: Pick<Applier<never, never, never, never>, "awaitedIndex" | "checkReplay" | "setDispute">;
   /** The names of this node's client addresses, which show how the operator can start a repair. */
   readonly protocols: () => readonly string[];
 };
@@ -51,10 +58,9 @@ interface IntegrityAlarm {
 export class Integrity {
   readonly check: ReplicaCheck;
   readonly repair: StateRepair;
-  /** The most urgent problem at the last tick. */
-  status: IntegrityStatus | undefined;
   readonly #parts: IntegrityParts;
   readonly #log: LogRepair;
+  #status: IntegrityStatus | undefined;
   #divergedAt = -Infinity;
   /** The episodes reported in this tick and in the previous one, so that each is logged only when it starts. */
   #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
@@ -64,6 +70,18 @@ export class Integrity {
     this.check = new ReplicaCheck(parts);
     this.repair = new StateRepair(parts);
     this.#log = new LogRepair(parts);
+    if (parts.marks === null || parts.marks.donor === null) return;
+    // The log is replayed first, so that the node knows the current members, and saves all of its own state.
+    parts.applier.checkReplay({
+      indexes: [parts.engine.node.commit],
+      check: () => Promise.resolve(this.#copyIfChosen()),
+    });
+  }
+
+  /** The most urgent problem at the last tick. */
+  get status(): IntegrityStatus | undefined {
+    const message = this.#parts.marks?.error ?? null;
+    return message === null ? this.#status : { problem: "replicasDiffer", message };
   }
 
   /** Returns the response to a peer's request, or null if it is not an integrity request. */
@@ -72,7 +90,9 @@ export class Integrity {
     if (request === null) return null;
     switch (request.type) {
       case "Digests":
-        return this.check.report(from);
+        return this.check.report();
+      case "Marks":
+        return this.#parts.marks?.respond(from, request.report) ?? NO_BYTES;
       case "Snapshot":
         return Uint8Array.of(this.repair.donate(from, request.index));
       case "Entries":
@@ -99,26 +119,32 @@ export class Integrity {
     const reason = `The operator has requested the state of node ${donor}.`;
     logger.log("warn", reason);
     this.repair.replace(reason, [donor]);
-    this.status = { problem: "stateCorrupt", message: reason };
+    this.#status = { problem: "stateCorrupt", message: reason };
     return null;
   }
 
   /** Call when a snapshot has replaced the state. */
-  restored(index: number, isRepair: boolean): void {
+  restored(snapshot: Snapshot, isRepair: boolean): void {
+    const { logger, marks } = this.#parts;
+    const donor = this.repair.restored(snapshot);
     this.check.restored();
-    this.repair.restored();
-    if (isRepair) this.#parts.logger.log("warn", "The state was repaired from a peer's snapshot", { index });
+    marks?.restored(donor);
+    if (isRepair) logger.log("warn", "The state was repaired from a peer's snapshot", { index: snapshot.index });
+    this.#copyIfChosen(); // The leader's snapshot may have come before the donor's.
   }
 
   tick(): void {
-    const { applier, engine: { node } } = this.#parts;
+    const { applier, engine: { node }, machine, marks, settings } = this.#parts;
     this.#alerts = { current: [], previous: this.#alerts.current };
-    this.status = undefined;
+    this.#status = undefined;
     this.check.tick();
     const { divergence } = this.check;
     const difference = this.#differenceAlarm();
     if (difference !== null) this.#raise(difference);
     if (divergence !== null) this.#repairIfOutvoted(divergence);
+    if (marks === null && (settings.strictReplay || hasFixedRules(machine))) {
+      applier.setDispute(this.check.isDisputed && applier.corruption === null ? DISPUTED : null);
+    }
     // The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead,
     // because it is new or because it believes that the snapshot was loaded.
     const reached = applier.isRestoring ? applier.index : applier.dequeued;
@@ -143,13 +169,18 @@ export class Integrity {
     this.#log.tick();
   }
 
-  /** Call as soon as the replay has given another state than before. */
-  replayDiffers(difference: Differs): void {
-    const { engine, settings } = this.#parts;
-    const alarm = this.#replayAlarm(difference);
-    if (responseToDifference(settings.strictReplay) === "Report") return this.#raise(alarm);
-    this.status = { problem: alarm.problem, message: `${messageOf(alarm)}.` };
-    engine.stop({ type: "StateMachineFailed", message: this.status.message }); // The stop logs the message.
+  /** Starts copying the state that the operator has chosen, if there is one. */
+  #copyIfChosen(): void {
+    const { engine, logger, marks } = this.#parts;
+    const donor = marks?.donor ?? null;
+    if (donor === null) return;
+    const reason = `${KEEP_STATE} asks for the state of node ${donor}`;
+    if (!engine.node.configuration.members.includes(donor)) {
+      const message = `${reason}, which is not a member. Correct or remove the variable.`;
+      return engine.stop({ type: "StateMachineFailed", message });
+    }
+    logger.log("warn", reason);
+    this.repair.replace(`${reason}.`, [donor]);
   }
 
   #alert(problem: IntegrityStatus["problem"], node: NodeId, what: string): void {
@@ -164,37 +195,22 @@ export class Integrity {
     if (isNew) logger.log("error", message, { code: INTEGRITY_PROBLEM, problem, ...fields });
     this.#alerts.current.push(episode);
     journal.recordOngoing({ type: "Alert", peer: node, what, ...code && { code } });
-    this.status = { problem, message: `${message}.` };
+    this.#status = { problem, message: `${message}.` };
   }
 
-  /** One mistake can show in the replay, the digests and the samples at once, so only the best evidence is reported. */
+  /** One mistake can show in the marks and the replies at once, so only the best evidence is reported. */
   #differenceAlarm(): IntegrityAlarm | null {
-    const { cluster, machine, marks } = this.#parts;
-    const { divergence, sampleDifference } = this.check;
-    const versionsOf = (ids: readonly NodeId[]): number[] =>
-      ids.flatMap((id) => cluster.versionsOf(id)?.appVersion ?? []);
-    if (marks.difference !== null) return this.#replayAlarm(marks.difference);
-    if (sampleDifference !== null && (divergence === null || machine.digest === undefined)) {
-      const { groups, index } = sampleDifference;
+    const { marks, protocols } = this.#parts;
+    if (marks?.difference) {
+      const { groups, index } = marks.difference;
       const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
-      return this.#peerAlarm(smallest.flat(), index, describeSamples(sampleDifference, versionsOf(groups.flat())));
+      return this.#peerAlarm(smallest.flat(), index, describeDifference(marks.difference));
     }
+    const { divergence } = this.check;
     if (divergence === null) return null;
-    const { differing, digests, index } = divergence;
-    const cause = this.#parts.protocols().includes("resp") ? "" : `. ${causeAmong(versionsOf([...digests.keys()]))}`;
+    const { differing, index } = divergence;
+    const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
     return this.#peerAlarm(differing, index, `at index ${index}, ${this.#describe(divergence)}${cause}`);
-  }
-
-  #replayAlarm(difference: Differs): IntegrityAlarm {
-    const { identity, settings } = this.#parts;
-    return {
-      problem: "replicasDiffer",
-      node: identity.id,
-      what: describeReplay(difference, settings.appVersion),
-      code: "ReplayDiffers",
-      advice: REPLAY_ADVICE,
-      fields: { check: "replay", index: difference.mark.index },
-    };
   }
 
   /** Names this node if it is among the `suspects`, so that no single peer gets the blame for all. */
@@ -207,15 +223,13 @@ export class Integrity {
       code: "ReplicasDiffer",
       advice: replicaAdvice(protocols()),
       fields: { check: "peers", index },
-      // Samples and replies show the same mistake at different times and on different nodes.
-      episode: marks.hasSamples ? "ReplicasDiffer" : undefined,
+      // Marks and replies show the same mistake at different times and on different nodes.
+      episode: marks === null ? undefined : "ReplicasDiffer",
     };
   }
 
   #describe(divergence: Divergence): string {
-    const { machine, marks } = this.#parts;
-    const copyLabel = marks.isOn ? "a copy of another node, or changed by its replay" : "a copy of another node";
-    return describeDivergence(divergence, machine.digest === undefined ? "reply" : "state", copyLabel);
+    return describeDivergence(divergence, this.#parts.machine.digest === undefined ? "reply" : "state");
   }
 
   #repairIfOutvoted(divergence: Divergence): void {

@@ -1,10 +1,12 @@
 // Peer requests for integrity checks and repairs. They start with a zero byte, which no leader request does.
 //
-// They ask for digests, for lost log entries, or for a repair snapshot, which is sent with term 0.
+// They ask for digests or marks, for lost log entries, or for a repair snapshot, which is sent with term 0.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
+import type { GuardReport } from "../../../../core/marks/guard.ts";
 import type { Hashes } from "../../../../core/marks/peers.ts";
+import { decodeReport, encodeReport } from "../../../machine/marks/stored_marks.ts";
 import { readEntryId, writeEntryId } from "../../../wire/entry.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { encode, type Writer } from "../../../wire/writer.ts";
@@ -17,16 +19,16 @@ export type IntegrityRequest =
   /** Asks for a snapshot that includes `index`. The response is one `DONOR` byte, and the file is sent separately. */
   | { readonly type: "Snapshot"; readonly index: number }
   /** Asks for log entries. The response is a list of entries that starts with `first`, or is empty. */
-  | { readonly type: "Entries"; readonly first: EntryId };
+  | { readonly type: "Entries"; readonly first: EntryId }
+  /** Only for a peer that has announced `hasMarks`. The response is that peer's own report. */
+  | { readonly type: "Marks"; readonly report: Bytes };
 
 /** What a node tells its peers about its replica. */
 export interface Report {
   /** The recent digests by log index. */
   readonly digests: ReadonlyMap<number, string>;
-  /** Whether the node has no vote: its state came from a peer and has not matched every voter since, or it is in doubt. */
+  /** Whether the node has no vote: its state came from a peer and has not matched every voter since. */
   readonly isCopy: boolean;
-  /** The sampled marks, which are comparable whatever the scheme is. Only for a peer that has announced `hasSamples`. */
-  readonly samples?: Hashes;
 }
 
 /** The responses to a snapshot request. */
@@ -64,7 +66,7 @@ export async function ask(
 }
 
 /** Indexed by wire code. */
-const REQUEST_TYPES = ["Digests", "Snapshot", "Entries"] as const;
+const REQUEST_TYPES = ["Digests", "Snapshot", "Entries", "Marks"] as const;
 
 export function encodeRequest(request: IntegrityRequest): Bytes {
   return encode(request, (writer) => {
@@ -72,6 +74,7 @@ export function encodeRequest(request: IntegrityRequest): Bytes {
     writer.u8(REQUEST_TYPES.indexOf(request.type));
     if (request.type === "Snapshot") writer.varint(request.index);
     if (request.type === "Entries") writeEntryId(writer, request.first);
+    if (request.type === "Marks") writer.bytes(request.report);
   });
 }
 
@@ -81,31 +84,38 @@ export function decodeRequest(payload: Bytes): IntegrityRequest | null {
   if (type === undefined) return null;
   const decoded = decode(payload.subarray(2), (reader): IntegrityRequest => {
     if (type === "Digests") return { type };
+    if (type === "Marks") return { type, report: reader.bytes() };
     return type === "Snapshot" ? { type, index: reader.varint() } : { type, first: readEntryId(reader) };
   });
   return E.isRight(decoded) ? decoded.right : null;
 }
 
 /** `scheme` identifies how the digests were computed. Digests of different schemes are not comparable. */
-export function encodeDigests(scheme: string, { digests, isCopy, samples }: Report): Bytes {
+export function encodeDigests(scheme: string, { digests, isCopy }: Report): Bytes {
   return encode(digests, (writer) => {
     writer.string(scheme);
     writeHashes(writer, digests);
     writer.u8(Number(isCopy));
-    if (samples !== undefined) writeHashes(writer, samples);
   });
 }
 
-/** Returns null if the response is malformed or has nothing to compare. It omits the digests of another scheme. */
+/** Returns null if the response is malformed or has another scheme. */
 export function decodeDigests(scheme: string, payload: Bytes): Report | null {
   const decoded = decode(payload, (reader): Report | null => {
     const isComparable = reader.string() === scheme;
-    const digests = readHashes(reader);
-    const report = { digests: isComparable ? digests : new Map(), isCopy: reader.u8() !== 0 };
-    if (reader.rest > 0) return { ...report, samples: readHashes(reader) };
+    const report = { digests: readHashes(reader), isCopy: reader.u8() !== 0 };
     return isComparable ? report : null;
   });
   return E.isRight(decoded) ? decoded.right : null;
+}
+
+export function encodeMarksReport(report: GuardReport): Bytes {
+  return new TextEncoder().encode(JSON.stringify(encodeReport(report)));
+}
+
+/** Returns null if the report is malformed. */
+export function decodeMarksReport(payload: Bytes): GuardReport | null {
+  return decodeReport(O.toNullable(O.tryCatch((): unknown => JSON.parse(new TextDecoder().decode(payload)))));
 }
 
 function writeHashes(writer: Writer, hashes: Hashes): void {

@@ -1,10 +1,9 @@
-// Periodically verifies this replica's stored state and compares its digests and sampled marks with its peers'.
+// Periodically verifies this replica's stored state and compares its digests with its peers'.
 //
 // A state that came from a peer's snapshot shares that peer's faults, so it is not a second witness. It counts again once
 // it has matched every voter: any later difference has arisen after the copy.
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { byIndex, compareSamples, groupsOf, type Hashes, type PeerDifference } from "../../../../core/marks/peers.ts";
+import { byIndex, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Applier } from "./apply.ts";
@@ -28,18 +27,19 @@ export interface ReplicaCheckParts extends PeerParts {
     Applier<never, never, never, never>,
     "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
   >;
-  readonly marks: Pick<Marks, "difference" | "hasSamples" | "isInDoubt" | "isOn" | "samples">;
+  /** Marks include the `digest`, so a node that has them compares only its replies here. */
+  readonly marks: Marks | null;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "scrub">;
 }
 
 export class ReplicaCheck {
   /** The result of the last comparison. */
   divergence: Divergence | null = null;
-  /** The same for the sampled marks. */
-  sampleDifference: PeerDifference | null = null;
+  /** Whether a majority has had another digest, or none could reach one, and nothing has settled that since. */
+  isDisputed = false;
   readonly #parts: ReplicaCheckParts;
-  /** The samples that each peer has last reported, so that an alarm does not end whenever a peer is unreachable. */
-  readonly #peerSamples = new Map<NodeId, Hashes>();
+  /** What each peer has last reported, so that a dispute does not end whenever a peer is unreachable. */
+  readonly #lastDigests = new Map<NodeId, Report>();
   /** Replaced on restore, which lets work in flight detect that its result is obsolete. */
   #digests = new Map<number, string>();
   #periodMs: number;
@@ -62,14 +62,12 @@ export class ReplicaCheck {
   }
 
   /** The response to a peer's `Digests` request. */
-  report(to: NodeId): Bytes {
-    const { cluster, marks } = this.#parts;
-    const samples = cluster.wantsSamples(to) ? marks.samples : undefined;
-    return encodeDigests(this.#scheme, { ...this.#ownReport, samples });
+  report(): Bytes {
+    return encodeDigests(this.#scheme, this.#ownReport);
   }
 
   get #ownReport(): Report {
-    return { digests: this.#digests, isCopy: this.#copiedAt > 0 || this.#parts.marks.isInDoubt };
+    return { digests: this.#digests, isCopy: this.#copiedAt > 0 };
   }
 
   /** Call before a peer's snapshot can replace the state. Resolves when a restart can no longer hide the copy. */
@@ -104,7 +102,8 @@ export class ReplicaCheck {
   /** Call when a snapshot has replaced the state. */
   restored(): void {
     this.#digests = new Map();
-    this.divergence = this.sampleDifference = null;
+    this.divergence = null;
+    this.isDisputed = false;
   }
 
   tick(): void {
@@ -114,7 +113,7 @@ export class ReplicaCheck {
     this.#poll = { at: clock.now(), index: applier.index };
     // Log time does not advance in an idle cluster, but then all replicas are at the same index anyway.
     if (isIdle && this.#isDue(1)) applier.whenAtRest(() => void (this.#isDue(1) && this.#check()));
-    if (this.#digests.size > 0 || this.#parts.marks.samples.size > 0) void this.#compare();
+    if (this.#digests.size > 0) void this.#compare();
   }
 
   #isDue(periods: number): boolean {
@@ -132,7 +131,7 @@ export class ReplicaCheck {
     this.#isChecking = true;
     this.#checkedAt = clock.now();
     try {
-      const digest = await machine.digest?.();
+      const digest = this.#parts.marks === null ? await machine.digest?.() : undefined;
       if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
     } catch (error) {
       if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {
@@ -158,11 +157,11 @@ export class ReplicaCheck {
         const response = await ask(this.#parts, peer, { type: "Digests" });
         const report = response === null ? null : decodeDigests(this.#scheme, response);
         if (report !== null) reports.set(peer, report);
-        if (response !== null) this.#peerSamples.set(peer, report?.samples ?? new Map());
+        if (response !== null) this.#lastDigests.set(peer, report ?? { digests: new Map(), isCopy: true });
       }),
     );
     if (own !== this.#digests || this.#parts.signal.aborted) return;
-    this.#compareSamples();
+    if (machine.digest !== undefined) this.#reviewDispute();
     const { voters, votersOutgoing } = engine.node.configuration;
     const agreedAt = lastAgreement(reports, [engine.node.id, ...voters, ...votersOutgoing]);
     if (this.#copiedAt > 0 && agreedAt >= this.#copiedAt && applier.corruption === null && !applier.isRestoring) {
@@ -176,15 +175,20 @@ export class ReplicaCheck {
     if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
   }
 
-  #compareSamples(): void {
-    const { engine: { node }, marks } = this.#parts;
-    for (const id of this.#peerSamples.keys()) {
-      if (!node.configuration.members.includes(id)) this.#peerSamples.delete(id);
+  /** A digest covers the whole state, so the latest index at which anything is decided counts. Copies count too. */
+  #reviewDispute(): void {
+    const { configuration: { members, voters }, id } = this.#parts.engine.node;
+    for (const peer of this.#lastDigests.keys()) if (!members.includes(peer)) this.#lastDigests.delete(peer);
+    const compared = byIndex(digestsIn(new Map(this.#lastDigests).set(id, this.#ownReport)));
+    let hasDifference = false;
+    for (const [, votes] of compared) {
+      const own = votes.get(id);
+      if (own === undefined) continue;
+      const { type } = tallyVotes(own, votes, voters);
+      if (type !== "Open") return void (this.isDisputed = type !== "Confirmed");
+      hasDifference ||= groupsOf(votes).length > 1;
     }
-    if (!marks.hasSamples) return;
-    const found = O.toNullable(compareSamples(new Map(this.#peerSamples).set(node.id, marks.samples)));
-    // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
-    if (found?.groups.join("/") !== this.sampleDifference?.groups.join("/")) this.sampleDifference = found;
+    this.isDisputed &&= hasDifference;
   }
 }
 
@@ -233,6 +237,9 @@ function lastAgreement(reports: ReadonlyMap<NodeId, Report>, required: readonly 
   return agreed?.[0] ?? -1;
 }
 
+/** A colon would separate the two parts of a mark. */
 function digestsIn(reports: ReadonlyMap<NodeId, Report>): ReadonlyMap<NodeId, Hashes> {
-  return new Map([...reports].map(([id, { digests }]) => [id, digests]));
+  const escaped = (digests: Hashes): Hashes =>
+    new Map([...digests].map(([index, digest]) => [index, digest.replaceAll(":", ";")]));
+  return new Map([...reports].map(([id, { digests }]) => [id, escaped(digests)]));
 }

@@ -268,7 +268,9 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const { clock, engine, events, logger, network, offers, signal, storage } = this.#parts;
     const { to: peer, snapshot } = message;
     if (this.#sending.has(peer)) return;
-    if (offers.isPaused(peer)) return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
+    if (offers.isPaused(peer) || this.#parts.applier.dispute !== null) {
+      return engine.deliver({ type: "SnapshotStatus", peer, arrived: false });
+    }
     const open = network.transport;
     const stream = this.#spare?.snapshot.index === snapshot.index ? this.#spare : null;
     if (stream === null && offers.wantsSmaller(peer) && this.mayBeOversized) {

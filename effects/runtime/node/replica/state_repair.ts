@@ -17,7 +17,7 @@ const GIVE_UP_MS = 5 * 60_000;
 export interface StateRepairParts extends PeerParts {
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "corruption" | "dequeued" | "index" | "isRestoring" | "repair" | "suspendIfCorrupt"
+    "corruption" | "dequeued" | "index" | "isChecking" | "isRestoring" | "repair" | "suspendIfCorrupt"
   >;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,
@@ -37,6 +37,8 @@ export class StateRepair {
   #donors: readonly NodeId[] | null = null;
   /** Whether a readable state still has to be saved before it is replaced. */
   #isUnsaved = false;
+  /** The last snapshot that a donor has sent. */
+  #received: { readonly from: NodeId; readonly snapshot: Snapshot } | null = null;
 
   constructor(parts: StateRepairParts) {
     this.#parts = parts;
@@ -88,21 +90,23 @@ export class StateRepair {
     return isUsable ? null : `This node cannot use a snapshot at index ${index} now.`;
   }
 
-  received(snapshot: Snapshot): void {
+  received(from: NodeId, snapshot: Snapshot): void {
+    this.#received = { from, snapshot };
     this.#parts.applier.repair(snapshot);
   }
 
-  /** Call when a snapshot has replaced the state. */
-  restored(): void {
+  /** Call when a snapshot has replaced the state. Returns its donor, unless the leader has installed it. */
+  restored(snapshot: Snapshot): O.Option<NodeId> {
     this.#progressAt = this.#donors = null;
     this.#isUnsaved = false;
+    return this.#received?.snapshot === snapshot ? O.some(this.#received.from) : O.none;
   }
 
   /** Handles a peer's request for a snapshot that includes `index`. Returns a `DONOR` value. */
   donate(to: NodeId, index: number): number {
     const { applier, snapshots } = this.#parts;
     if (this.#recipients.has(to)) return DONOR.sending;
-    if (applier.corruption !== null || applier.index < index) return DONOR.refused;
+    if (applier.corruption !== null || applier.isChecking || applier.index < index) return DONOR.refused;
     this.#recipients.add(to);
     this.#send(to, index).catch((error) => snapshots.failed(error)).finally(() => this.#recipients.delete(to));
     return DONOR.started;

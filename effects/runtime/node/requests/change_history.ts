@@ -67,7 +67,8 @@ export class ChangeHistory<Command, Reply> {
 
   /** Changes after this index are available. */
   get first(): number {
-    return Math.max(this.#begin, this.#engine.node.log.snapshot.index);
+    const { index } = this.#engine.node.log.snapshot;
+    return Math.max(this.#begin, index === 1 ? 0 : index); // Entry 1 is never a command, and is discarded early.
   }
 
   /** The applied index. It is less than `first` while a snapshot is being restored. */

@@ -163,8 +163,9 @@ export class Reads {
     read: () => Answer<A>,
     failed?: (error: ReadError) => void,
   ): Promise<Either<ReadError, A>> {
-    const { engine, requests: { rejected, timeoutMs }, rounds, settings } = this.#parts;
+    const { applier, engine, requests: { rejected, timeoutMs }, rounds, settings } = this.#parts;
     if (this.#isClosed) return Promise.resolve(E.left(rejected("Aborted")));
+    if (applier.dispute !== null) return Promise.resolve(E.left(rejected("Aborted", applier.dispute)));
     const waiter = new Waiter<void, A>(deadlineOf(this.#clock, options, timeoutMs), read, failed).abortWith(
       options,
       timedOut,

@@ -73,7 +73,7 @@ class Watcher<Command, Reply, Query, Answer> {
     let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
     const slice = new TimeSlice(clock);
     while (!this.#signal.aborted) {
-      if (position >= history.last || history.last < history.first) {
+      if (position >= history.last || history.last < history.first || applier?.isWithheld) {
         await history.nextApplied();
         slice.restart();
       } else if (position < history.first) {

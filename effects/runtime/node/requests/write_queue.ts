@@ -10,6 +10,7 @@ import { isInstance } from "../../../base/realm.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
 import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
+import type { ApplyProgress } from "../replica/apply.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
 import { diskUseIn } from "../contract/disk_reserve.ts";
@@ -31,6 +32,7 @@ export interface SessionRequestOptions extends RequestOptions {
 }
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
+  readonly applier: Pick<ApplyProgress, "dispute">;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
   readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;
@@ -92,7 +94,7 @@ export class WriteQueue<Command, Reply> {
   /** Like `encode`, for a command that is about to be queued. */
   encodeIfFits(command: Command): Either<ProposeError, Bytes> {
     const encoded = this.encode(command);
-    const refusal = E.isRight(encoded) ? this.#checkDisks(command, encoded.right.length) : null;
+    const refusal = E.isRight(encoded) ? this.#checkCommand(command, encoded.right.length) : null;
     return refusal ?? encoded;
   }
 
@@ -113,10 +115,10 @@ export class WriteQueue<Command, Reply> {
     if (merger === null || bytes === null) {
       const data = this.#envelope(command, options);
       if (E.isLeft(data)) return Promise.resolve(data);
-      const refusal = this.#checkDisks(command, data.right.length);
+      const refusal = this.#checkCommand(command, data.right.length);
       return refusal === null ? this.add(proposal(data.right), options, replyOf) : Promise.resolve(refusal);
     }
-    const refusal = this.#checkDisks(command, bytes);
+    const refusal = this.#checkCommand(command, bytes);
     if (refusal !== null) return Promise.resolve(refusal);
     if (options.signal?.aborted) return Promise.resolve(E.left(rejected("Aborted")));
     const waiter = this.#waiter(options, replyOf, writeFailed);
@@ -214,9 +216,10 @@ export class WriteQueue<Command, Reply> {
     this.expire(Infinity, "Aborted");
   }
 
-  /** Returns the rejection if this node has lost its directory, or the voters have no room for `command`. */
-  #checkDisks(command: Command, bytes: number): Either<ProposeError, never> | null {
-    const { disk, machine } = this.#parts;
+  /** Returns the rejection if this node's state is disputed or its directory is lost, or the voters have no room. */
+  #checkCommand(command: Command, bytes: number): Either<ProposeError, never> | null {
+    const { applier, disk, machine } = this.#parts;
+    if (applier.dispute !== null) return this.#refuse("Aborted", applier.dispute);
     // Proposals that lack space give way to a command that fits, so they do not count against it.
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
     const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);

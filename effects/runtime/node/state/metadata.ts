@@ -261,7 +261,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     recipientRemoved: t.boolean,
   }),
   t.partial({ foundedAt: t.number, term: NATURAL, cluster: t.string, ephemeralExpect: NATURAL }),
-  t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasSamples: t.boolean }),
+  t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
 ]);
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */

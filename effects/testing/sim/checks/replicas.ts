@@ -7,6 +7,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { ADAPTER_HOOKS, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
+import { HAS_FIXED_RULES, hasFixedRules } from "../../../runtime/node/replica/mark_hashes.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";
@@ -140,8 +141,9 @@ export class Replicas<Command, Reply, Query, Answer> {
       mayGrow: machine.mayGrow?.bind(machine),
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
+      ...hasFixedRules(machine) && { [HAS_FIXED_RULES]: true },
       // No simulated member is old, and a node that holds a command back copies it, which would lose its operation number.
-      ...{ [ADAPTER_HOOKS]: hooks && { ...hooks, dependsOnFormat: () => false } },
+      ...{ [ADAPTER_HOOKS]: hooks && { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false } },
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#bestDeadline(watched, due);

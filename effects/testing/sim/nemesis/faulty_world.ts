@@ -25,6 +25,8 @@ export interface SimulatedHost extends FaultyHost, HostView {
     | null;
   /** Whether the disk is too corrupt for the node to restart. */
   readonly lost: boolean;
+  /** Whether its state machine has marks. */
+  readonly hasMarks: boolean;
   readonly diskFaults: ReadonlySet<DiskFault>;
   /** Whether timers and messages reach the process late. */
   readonly delayed: boolean;

@@ -103,7 +103,8 @@ export async function divergeState(
   event: EventOf<"divergedStates">,
 ): Promise<void> {
   const { clock, configuration, plan } = world;
-  if (host.raft === null || configuration === null) return;
+  // A node with marks is not repaired. It stops, and waits for an operator.
+  if (host.raft === null || configuration === null || host.hasMarks) return;
   const random = world.chance(`divergedStates ${event.at}`);
   world.note({ ...event, node: host.id });
   const others = membersOf(world).filter((other) => other !== host);

@@ -6,6 +6,7 @@ import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
+import { markKindsOf } from "../../../runtime/node/replica/mark_hashes.ts";
 import { startNode } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
@@ -65,6 +66,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.#name = name;
     this.#random = random;
     this.audit = new DiskAudit(this, environment);
+  }
+
+  get hasMarks(): boolean {
+    return this.#bare !== null && markKindsOf(this.#bare) !== null;
   }
 
   get frozen(): boolean {
@@ -288,7 +293,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       ? this.#hasBeenCorrupt
       : faults.flippedBits + faults.corruptStates + faults.corruptLogs > 0;
     // Every node reports a replica that differs. An injected divergence changes only digests, so no fault excuses a mark.
-    const isMark = fields.check === "replay" || (fields.check === "peers" && this.#bare?.digest === undefined);
+    const isMark = fields.check === "peers" && (this.#bare?.digest === undefined || this.hasMarks);
     if (!isMark && (isCorrupt || faults.divergedStates > 0)) tell(sentence);
     else fail("Integrity checks pass", sentence);
   }

@@ -1,12 +1,12 @@
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
-import { hashState, hashValue } from "../../../effects/machine/adapter/state_hash.ts";
-import { logCodec } from "../../../effects/machine/machine_codecs.ts";
-import { right } from "../../support/either.ts";
-import { drawGraph } from "../values/graphs.ts";
-import { SAMPLE } from "../values/sample.ts";
-import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { times } from "../../support/times.ts";
+import { hashState, hashValue } from "../../effects/machine/marks/state_hash.ts";
+import { logCodec } from "../../effects/machine/machine_codecs.ts";
+import { right } from "../support/either.ts";
+import { drawGraph } from "./values/graphs.ts";
+import { SAMPLE } from "./values/sample.ts";
+import { type Random, seededRandom } from "../../effects/base/random/random.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
+import { times } from "../support/times.ts";
 
 const hashes = (state: unknown, index = 7) => [hashState(state, "sample", index), hashState(state, "whole", index)];
 

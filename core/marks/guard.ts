@@ -1,0 +1,221 @@
+// The guard keeps a node from serving a state that is known to differ from what it had before, or from what a majority has.
+// It is a fold like the protocol: a shell reports events, and executes the actions in order. Both shells use it.
+//
+// A mark shows that two states differ, but not which of them is right. So the guard repairs nothing by itself. It stops
+// the node, whose snapshot and log stay as they are, so that the old code can still rebuild the old state.
+import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
+import { O, pipe } from "../fp_ts.ts";
+import { type Choice, codeOf, formatChoice, isForCluster } from "./choice.ts";
+import { isCheckable, isSameState, type Mark, type MarkKind, marksToCheck, marksToStore, withMark } from "./mark.ts";
+import type { ReplayStart } from "./mark.ts";
+import { differenceAmong, type PeerDifference, type Verdict, verdictOf } from "./peers.ts";
+
+/** A split stops a node only after this many periods between marks, so that every peer has learned of it by then. */
+export const SPLIT_PERIODS = 3;
+
+/** What a node keeps across restarts. */
+export interface StoredGuard {
+  readonly marks: readonly Mark[];
+  /** It replaces the marks, so that a restart cannot forget it. */
+  readonly verdict: Option<Verdict>;
+  /** The last choice that this node has obeyed, or "". */
+  readonly obeyed: string;
+}
+
+export const NOTHING_STORED: StoredGuard = { marks: [], verdict: O.none, obeyed: "" };
+
+/** What a node tells its peers. */
+export interface GuardReport {
+  readonly marks: readonly Mark[];
+  /** The choice with which it was started, or "". */
+  readonly choice: string;
+}
+
+/** Why a node stops. */
+export type Refusal =
+  | Verdict
+  /** The replay from entry `first` has not reproduced the node's own `mark`. */
+  | { readonly type: "ReplayDiffers"; readonly first: number; readonly mark: Mark };
+
+export type Standing =
+  /** The replay has yet to reach these marks, of which there is at least one. The node answers nothing. */
+  | { readonly type: "Checking"; readonly first: number; readonly pending: readonly Mark[] }
+  /** The node answers nothing until it has the state of `donor`. */
+  | { readonly type: "Copying"; readonly donor: NodeId }
+  | { readonly type: "Serving" }
+  /** The node refuses requests, but it keeps running, because its peers still need it. */
+  | { readonly type: "Suspended"; readonly splitSince: Option<number> }
+  | { readonly type: "Refused"; readonly refusal: Refusal };
+
+export interface Guard extends StoredGuard {
+  readonly id: NodeId;
+  /** A name that all members of the cluster share. */
+  readonly cluster: string;
+  /** The kind of the marks that peers compare. */
+  readonly kind: MarkKind;
+  readonly choice: Option<Choice>;
+  readonly standing: Standing;
+  /** The last report of each member. It outlasts the connection, because a peer that has stopped is still a witness. */
+  readonly reports: ReadonlyMap<NodeId, GuardReport>;
+}
+
+export type GuardEvent =
+  /** The replay has reached the first pending mark. A state that cannot be hashed has no `hash`. */
+  | { readonly type: "Checked"; readonly hash: Option<string>; readonly replies: string }
+  | { readonly type: "Marked"; readonly mark: Mark }
+  /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
+  | { readonly type: "Restored"; readonly from: Option<NodeId> }
+  | { readonly type: "Heard"; readonly from: NodeId; readonly report: GuardReport }
+  /** Follows each mark and report, and recurs while the node is suspended. `periodMs` is the usual time between marks. */
+  | {
+    readonly type: "Compare";
+    readonly members: readonly NodeId[];
+    readonly voters: readonly NodeId[];
+    readonly now: number;
+    readonly periodMs: number;
+  };
+
+export type GuardAction =
+  /** Store `storedOf(guard)`. */
+  | { readonly type: "Store" }
+  /** Take a snapshot, because no replay could rebuild this state. A failure does not cancel the later actions. */
+  | { readonly type: "TakeSnapshot" }
+  /** The replay has given the same state but other replies. Forget them, so that no retry gets another one. */
+  | { readonly type: "ForgetReplies" }
+  | { readonly type: "Stop"; readonly refusal: Refusal };
+
+export type GuardStep = readonly [Guard, readonly GuardAction[]];
+
+export interface GuardStart extends ReplayStart {
+  readonly id: NodeId;
+  readonly cluster: string;
+  readonly choice: Option<Choice>;
+}
+
+const SERVING: Standing = { type: "Serving" };
+const STORE: GuardAction = { type: "Store" };
+
+export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
+  const { applied, cluster, commit, id, kinds } = start;
+  const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
+  const guard: Guard = { ...stored, id, cluster, kind: kinds.running, choice, standing: SERVING, reports: new Map() };
+  if (O.isSome(choice) && choice.value.node !== id && formatChoice(choice.value) !== stored.obeyed) {
+    // An empty node has nothing to replace. It gets the chosen state from the leader.
+    if (commit === 0) return [startOver(guard), [STORE]];
+    return [{ ...guard, standing: { type: "Copying", donor: choice.value.node } }, []];
+  }
+  const verdict = O.toNullable(stored.verdict);
+  if (verdict !== null && !(verdict.type === "Outvoted" && isCheckable(verdict.mark, start))) {
+    return refuseUnlessChosen(guard, verdict);
+  }
+  const pending = verdict === null ? marksToCheck(stored.marks, start) : [verdict.mark];
+  const standing: Standing = pending.length === 0 ? SERVING : { type: "Checking", first: applied + 1, pending };
+  return [{ ...guard, marks: [], standing }, []];
+}
+
+export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
+  if (guard.standing.type === "Refused") return [guard, []];
+  switch (event.type) {
+    case "Checked":
+      return check(guard, event.hash, event.replies);
+    case "Marked":
+      return takesMarks(guard) ? [{ ...guard, marks: withMark(guard.marks, event.mark) }, [STORE]] : [guard, []];
+    case "Restored":
+      return restore(guard, event.from);
+    case "Heard":
+      return [{ ...guard, reports: new Map(guard.reports).set(event.from, event.report) }, []];
+    case "Compare":
+      return takesMarks(guard) ? compare(guard, event) : [guard, []];
+  }
+}
+
+/** Whether the state has a history that the node vouches for. */
+export function takesMarks({ standing }: Guard): boolean {
+  return standing.type === "Serving" || standing.type === "Suspended";
+}
+
+export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
+  return { marks: marksToStore(marks), verdict, obeyed };
+}
+
+export function reportOf(guard: Guard): GuardReport {
+  const marks = takesMarks(guard) ? guard.marks.filter(({ kind }) => kind === guard.kind) : [];
+  return { marks, choice: pipe(guard.choice, O.match(() => "", formatChoice)) };
+}
+
+/** Any difference between this node and a peer, for an alarm. */
+export function differenceOf(guard: Guard): PeerDifference | null {
+  return differenceAmong(guard.id, marksOf(guard, () => true));
+}
+
+/** The code that lets this node pass one refusal. It is the same at every start that ends in this refusal. */
+export function codeFor({ cluster, id }: Pick<Guard, "cluster" | "id">, refusal: Refusal): string {
+  const evidence = refusal.type === "Split" ? refusal.index : `${refusal.mark.index} ${refusal.mark.hash}`;
+  return codeOf(cluster, `${id} ${evidence}`);
+}
+
+function check(guard: Guard, hash: Option<string>, replies: string): GuardStep {
+  if (guard.standing.type !== "Checking") return [guard, []];
+  const { first, pending: [mark, ...pending] } = guard.standing;
+  const verdict = O.toNullable(guard.verdict);
+  // A state that cannot be hashed is no evidence of a change, but it cannot refute the peers either.
+  const isMatch = pipe(hash, O.match(() => verdict === null, (found) => isSameState(found, mark.hash)));
+  if (!isMatch) return refuseUnlessChosen(guard, verdict ?? { type: "ReplayDiffers", first, mark });
+  // This release may have changed one part of the hash, and the next release is compared with this one.
+  const renewed: Mark = { ...mark, hash: pipe(hash, O.getOrElse(() => mark.hash)) };
+  const standing: Standing = pending.length === 0 ? SERVING : { type: "Checking", first, pending };
+  const next: Guard = { ...guard, marks: [...guard.marks, renewed], verdict: O.none, standing };
+  const hasOtherReplies = mark.replies !== "" && mark.replies !== replies;
+  const isChanged = pending.length === 0 && (verdict !== null || renewed.hash !== mark.hash);
+  return [next, [...hasOtherReplies ? [{ type: "ForgetReplies" } as const] : [], ...isChanged ? [STORE] : []]];
+}
+
+function refuseUnlessChosen(guard: Guard, refusal: Refusal): GuardStep {
+  const isChosen = pipe(
+    guard.choice,
+    O.exists(({ code, node }) => node === guard.id && code === codeFor(guard, refusal)),
+  );
+  // The snapshot fixes the chosen state, for the next start and for members that are added later.
+  if (isChosen) return [startOver(guard), [{ type: "TakeSnapshot" }, STORE]];
+  return [{ ...guard, standing: { type: "Refused", refusal } }, [{ type: "Stop", refusal }]];
+}
+
+function restore(guard: Guard, from: Option<NodeId>): GuardStep {
+  const { standing } = guard;
+  if (standing.type !== "Copying") return [{ ...startOver(guard), obeyed: guard.obeyed }, [STORE]];
+  return O.toNullable(from) === standing.donor ? [startOver(guard), [STORE]] : [guard, []];
+}
+
+/** Forgets the history of the state, and notes that the choice has been obeyed. */
+function startOver(guard: Guard): Guard {
+  const obeyed = pipe(guard.choice, O.match(() => guard.obeyed, formatChoice));
+  return { ...guard, ...NOTHING_STORED, obeyed, standing: SERVING };
+}
+
+function compare(before: Guard, event: Extract<GuardEvent, { type: "Compare" }>): GuardStep {
+  const { members, now, periodMs, voters } = event;
+  const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
+  // Nodes get a choice one after the other. Those that lack it so far must not stop the chosen node, which they will copy.
+  const { choice } = reportOf(guard);
+  const verdict = verdictOf(guard.id, marksOf(guard, (report) => choice === "" || report.choice === choice), voters);
+  if (verdict === null) {
+    const isDisputed = verdictOf(guard.id, marksOf(guard, () => true), voters) !== null;
+    return [{ ...guard, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING }, []];
+  }
+  if (verdict.type === "Outvoted") return convict(guard, verdict, []);
+  const since = (guard.standing.type === "Suspended" ? O.toNullable(guard.standing.splitSince) : null) ?? now;
+  if (now - since >= SPLIT_PERIODS * periodMs) return convict(guard, verdict, [{ type: "TakeSnapshot" }]);
+  return [{ ...guard, standing: { type: "Suspended", splitSince: O.some(since) } }, []];
+}
+
+function convict(guard: Guard, refusal: Verdict, first: readonly GuardAction[]): GuardStep {
+  const convicted: Guard = { ...guard, marks: [], verdict: O.some(refusal), standing: { type: "Refused", refusal } };
+  return [convicted, [...first, STORE, { type: "Stop", refusal }]];
+}
+
+/** The marks of this node, and of the peers whose reports count. */
+function marksOf(guard: Guard, counts: (report: GuardReport) => boolean): ReadonlyMap<NodeId, readonly Mark[]> {
+  const reports = [...guard.reports].filter(([, report]) => counts(report));
+  return new Map(reports.map(([id, { marks }]) => [id, marks])).set(guard.id, reportOf(guard).marks);
+}

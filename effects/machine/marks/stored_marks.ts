@@ -1,0 +1,81 @@
+// The JSON form of marks, in a node's storage and in its reports to peers. See docs/maintainers/layouts.md.
+//
+// A mark is an array `[index, term, kind, hash, appVersion, skipped, replies]`, without the last fields if they are empty.
+// A storage rewrites the marks often, so the form is short.
+import * as t from "io-ts";
+import { O } from "../../../core/fp_ts.ts";
+import { type GuardReport, NOTHING_STORED, type StoredGuard } from "../../../core/marks/guard.ts";
+import { type Mark, MAX_MARKS } from "../../../core/marks/mark.ts";
+import type { Verdict } from "../../../core/marks/peers.ts";
+
+const NATURAL = t.refinement(t.number, (value) => Number.isSafeInteger(value) && value >= 0);
+
+const MARK = t.type({
+  index: NATURAL,
+  term: NATURAL,
+  kind: t.keyof({ part: null, full: null, decoded: null, digested: null, sample: null, whole: null, digest: null }),
+  hash: t.string,
+  appVersion: NATURAL,
+  skipped: t.readonlyArray(NATURAL),
+  replies: t.string,
+});
+
+const OUTVOTED = t.type({ outvoted: t.unknown, majority: t.readonlyArray(NATURAL) });
+const SPLIT = t.type({ split: NATURAL });
+const OBEYED = t.type({ obeyed: t.string });
+const REPORT = t.type({ marks: t.UnknownArray, choice: t.string });
+
+/** An array of the marks, the oldest first, and of objects for the other fields, which 0.15.0 skips. */
+export function encodeGuard({ marks, obeyed, verdict }: StoredGuard): readonly unknown[] {
+  return [
+    ...marks.map(encodeMark),
+    ...O.isSome(verdict) ? [encodeVerdict(verdict.value)] : [],
+    ...obeyed === "" ? [] : [{ obeyed }],
+  ];
+}
+
+/** Skips what is malformed or has an unknown kind, because that is no evidence against the state. */
+export function decodeGuard(stored: unknown): StoredGuard {
+  if (!Array.isArray(stored)) return NOTHING_STORED;
+  return {
+    marks: decodeMarks(stored),
+    verdict: O.fromNullable(stored.flatMap(decodeVerdict).at(0)),
+    obeyed: stored.find(OBEYED.is)?.obeyed ?? "",
+  };
+}
+
+/** Peers compare neither replies nor skipped entries. */
+export function encodeReport({ choice, marks }: GuardReport): unknown {
+  return { marks: marks.map((mark) => encodeMark({ ...mark, skipped: [], replies: "" })), choice };
+}
+
+/** Returns null if the report is malformed. */
+export function decodeReport(json: unknown): GuardReport | null {
+  return REPORT.is(json) ? { marks: decodeMarks(json.marks), choice: json.choice } : null;
+}
+
+function encodeMark({ appVersion, hash, index, kind, replies, skipped, term }: Mark): readonly unknown[] {
+  const optional = replies !== "" ? [skipped, replies] : skipped.length > 0 ? [skipped] : [];
+  return [index, term, kind, hash, appVersion, ...optional];
+}
+
+function decodeMarks(items: readonly unknown[]): readonly Mark[] {
+  return items.filter(Array.isArray)
+    .slice(-MAX_MARKS - 1)
+    .map(([index, term, kind, hash, appVersion, skipped = [], replies = ""]) => (
+      { index, term, kind, hash, appVersion, skipped, replies }
+    ))
+    .filter(MARK.is);
+}
+
+function encodeVerdict(verdict: Verdict): unknown {
+  return verdict.type === "Split"
+    ? { split: verdict.index }
+    : { outvoted: encodeMark(verdict.mark), majority: verdict.majority };
+}
+
+function decodeVerdict(item: unknown): readonly Verdict[] {
+  if (SPLIT.is(item)) return [{ type: "Split", index: item.split }];
+  if (!OUTVOTED.is(item)) return [];
+  return decodeMarks([item.outvoted]).map((mark) => ({ type: "Outvoted", mark, majority: item.majority }));
+}

@@ -1,0 +1,45 @@
+// Which marks a node's state machine has, and how their hashes are computed.
+import { crc32 } from "node:zlib";
+import { type MarkKind, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
+import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
+
+export type MarkedMachine = Pick<StateMachine<never, never>, "digest" | "durability" | "snapshot">;
+
+/**
+ * The key of a flag on raftfold's own machines. Their rules never change, so a replica that differs is damaged, and a
+ * majority may overwrite it.
+ */
+export const HAS_FIXED_RULES: unique symbol = Symbol("raftfold.hasFixedRules");
+
+/** Returns null if the machine has no marks. One with `durability` resumes from its own state, and replays no log. */
+export function markKindsOf(machine: MarkedMachine): MarkKinds | null {
+  if (machine.durability !== undefined || hasFixedRules(machine)) return null;
+  return markKinds({
+    state: adapterHooksOf(machine)?.marking?.state ?? "hidden",
+    hasDigest: machine.digest !== undefined,
+  });
+}
+
+export function hasFixedRules(machine: object): boolean {
+  return HAS_FIXED_RULES in machine;
+}
+
+/** Captures the state before its first `await`. Resolves with null if the state cannot be hashed. */
+export async function hashMachine(machine: MarkedMachine, kind: MarkKind, index: number): Promise<string | null> {
+  if (kind !== "digest" && kind !== "digested") {
+    return await adapterHooksOf(machine)?.marking?.hash(kind, index) ?? null;
+  }
+  const digest = async (): Promise<string> => String(await machine.digest?.());
+  if (kind === "digest") return await digest();
+  const [ofBytes, ofValue] = await Promise.all([hashSnapshot(machine), digest()]);
+  // A digest may be long, may contain a colon, and may even be the user's data.
+  return `${ofBytes}:${crc32(ofValue).toString(16)}`;
+}
+
+/** The result does not depend on where the chunks end. */
+async function hashSnapshot(machine: MarkedMachine): Promise<string> {
+  let hash = 0;
+  for await (const chunk of machine.snapshot()) if (chunk.length > 0) hash = crc32(chunk, hash);
+  return hash.toString(16);
+}
