@@ -213,14 +213,9 @@ export function decodeReport(answer: unknown): Either<string, NodeReport> {
     Report.decode(answer),
     E.bimap(() => "not a node report", (report) => ({
       ...report,
-      observations: report.observations.filter(isObservation).map(withCode),
+      observations: report.observations.filter(isObservation),
     })),
   );
-}
-
-/** Release 0.5.0 sends this alert without its code. */
-function withCode(one: Observation): Observation {
-  return one.type === "Alert" && one.what.startsWith("it is too slow to lead") ? { code: "SlowLeader", ...one } : one;
 }
 
 function isObservation(value: unknown): value is Observation {

@@ -25,14 +25,6 @@ export interface Refusal {
   readonly message: string;
 }
 
-/** Older releases send only the sentence. */
-const LEGACY_SENTENCES: readonly (readonly [Refusal["code"], RegExp])[] = [
-  ["Outdated", /Node (\d+) supports (?:cluster|application) version/],
-  ["LostData", /Node (\d+) has lost its data/],
-  ["RolledBack", /The data of node (\d+) is older than it was/],
-  ["Discovering", /still in discovery/],
-];
-
 export function encodeRefusal({ code, message, node }: Refusal): string {
   return `${message} [${code} ${node}]`;
 }
@@ -41,12 +33,7 @@ export function encodeRefusal({ code, message, node }: Refusal): string {
 export function decodeRefusal(reason = ""): Refusal | undefined {
   const [tag, name, node] = / \[(\w+) (\d+)\]$/.exec(reason) ?? [""];
   const code = CODES.find((code) => code === name);
-  if (code !== undefined) return { code, node: Number(node), message: reason.slice(0, -tag.length) };
-  for (const [code, sentence] of LEGACY_SENTENCES) {
-    const match = sentence.exec(reason);
-    if (match !== null) return { code, node: Number(match[1] ?? 0), message: reason };
-  }
-  return undefined;
+  return code && { code, node: Number(node), message: reason.slice(0, -tag.length) };
 }
 
 /** Starts the reason for a failed TLS handshake, which has no code because no packet was exchanged. */

@@ -66,9 +66,6 @@ const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.intersection([
 /** An answer must fit into a handshake frame, which has 4,096 bytes by default. */
 const MAX_ANSWER_LENGTH = 3_900;
 
-/** Older releases reject a `standing` without these fields. */
-const LEGACY_STANDING = { epoch: 0, hasLeader: true, displacedBy: [] };
-
 /** Reports a probe to `observe`, and returns the encoded answer. A node that is stopping has none. */
 export function answerProbe(payload: string, observe: (contact: Contact) => readonly Action[]): string {
   const [request, visit] = payload === "" ? [] : [parseJson(PROBE_REQUEST, payload), parseJson(VISIT, payload)];
@@ -82,9 +79,8 @@ export function answerProbe(payload: string, observe: (contact: Contact) => read
 function encodeAnswer(answer: ProbeAnswer): string {
   const founders = [...answer.founders.values()];
   const names = [...new Set(answer.names)].filter((name, i) => i === 0 || !founders.includes(name));
-  const standing = answer.standing && { ...LEGACY_STANDING, ...answer.standing };
   for (;; names.pop()) {
-    const json = JSON.stringify(PROBE_ANSWER.encode({ ...answer, names, standing }));
+    const json = JSON.stringify(PROBE_ANSWER.encode({ ...answer, names }));
     if (json.length > MAX_ANSWER_LENGTH && answer.declarations) {
       return encodeAnswer({ ...answer, declarations: undefined });
     }
