@@ -200,8 +200,8 @@ function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identit
   if (!isDirectory(`${data}/raft`) || logDirectory(data) !== data) {
     return [
       "Start this process with its usual options. Then delete the other processes' data directories and start them: " +
-      "with `replicate`, `runOnLeader` or discovery they rejoin under new ids. With per-node certificates, start " +
-      "each with an unused `id` and `join`, and add it with `node.changeMembers`.",
+      "with `replicate`, `runOnLeader` or discovery they rejoin under new ids. With plain `startNode` or per-node " +
+      "certificates, start each with an unused `id` and `join`, and add it with `node.changeMembers`.",
     ];
   }
   const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";

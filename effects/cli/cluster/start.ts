@@ -6,6 +6,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 import { stripVTControlCharacters } from "node:util";
 import type { ViewerServer } from "../../replay/viewer/server.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
@@ -14,7 +16,6 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { createDataDir } from "../../base/input/data_dir.ts";
 import { type Problem, reasonOf } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
-import { TextLineStream } from "../../testing/processes/lines.ts";
 import { selfCommand } from "../../testing/processes/self_command.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import { envVariableOf } from "../parameter.ts";
@@ -139,6 +140,7 @@ async function showCluster(
   const url = O.isSome(viewer) ? viewer.value.url : null;
   if (options.json) output.out(JSON.stringify({ ready: true, nodes: all, viewer: url }));
   else output.out(startupBanner(all, pids, options.data, leader, url));
+  if (!options.json) await announceLeaders(all, leader, output, over.signal);
   await isOver;
   if (O.isSome(viewer)) void viewer.value.close(); // does not wait for open browser connections
 }
@@ -170,7 +172,7 @@ function startupBanner(
 ): string {
   const lines = all.map(({ id, resp, http }, i) => {
     const leads = O.isSome(leader) && leader.value === id ? "  (leads)" : "";
-    return `  node ${id}   Redis ${resp}   HTTP http://${http}/status   pid ${pids[i]}${leads}`;
+    return `  node ${id}   Redis ${resp}   HTTP http://${http}/   pid ${pids[i]}${leads}`;
   });
   const [first, last] = [all[0], all[all.length - 1]];
   const [, port] = first.resp.split(":");
@@ -181,6 +183,7 @@ function startupBanner(
     `Try:  ${curl} -X PUT http://${first.http}/raw/default/greeting -d hello`,
     `      ${curl} http://${last.http}/raw/default/greeting`,
     `  or  redis-cli -p ${port} SET greeting hello`,
+    `Status page:  http://${first.http}/`,
     ...viewer === null ? [] : [`Live view:  ${viewer}`],
     "A node that exits is restarted. Ctrl-C stops them all and keeps their data.",
   ].join("\n");
@@ -189,14 +192,41 @@ function startupBanner(
 /** Polls the nodes for a leader, for about ten seconds or until `signal` aborts. */
 async function findLeader(all: readonly NodeAddresses[], signal: AbortSignal): Promise<Option<number>> {
   for (let tries = 0; tries < 100 && !signal.aborted; tries++) {
-    for (const { id, http } of all) {
-      const response = await fetch(`http://${http}/leader`).catch(() => null);
-      await response?.body?.cancel();
-      if (response?.status === 200) return O.some(id);
-    }
+    const leader = await askForLeader(all, signal);
+    if (O.isSome(leader)) return leader;
     await wait(100, systemClock, signal);
   }
   return O.none;
+}
+
+const LEADER_POLL_MS = 500;
+
+/** Prints each new leader until `signal` aborts. */
+async function announceLeaders(
+  all: readonly NodeAddresses[],
+  first: Option<number>,
+  output: Output,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let known = O.toNullable(first); !signal.aborted;) {
+    const leader = await askForLeader(all, signal);
+    if (O.isSome(leader) && leader.value !== known && !signal.aborted) output.err(`Node ${leader.value} leads now.`);
+    known = O.toNullable(leader) ?? known;
+    await wait(LEADER_POLL_MS, systemClock, signal);
+  }
+}
+
+/** None unless exactly one node says that it leads. A deposed leader may not know it yet, and a frozen one never answers. */
+async function askForLeader(all: readonly NodeAddresses[], signal: AbortSignal): Promise<Option<number>> {
+  if (signal.aborted) return O.none;
+  const leaders = await Promise.all(all.map(async ({ http, id }) => {
+    const response = await fetch(`http://${http}/leader`, { signal: AbortSignal.timeout(LEADER_POLL_MS) }).catch(() =>
+      null
+    );
+    await response?.body?.cancel().catch(() => {});
+    return response?.status === 200 ? [id] : [];
+  }));
+  return leaders.flat().length === 1 ? O.some(leaders.flat()[0]) : O.none;
 }
 
 /** Dependencies of {@linkcode Supervisor}. */
@@ -265,7 +295,7 @@ export class Supervisor {
       pause = Math.min(2 * pause, MAX_RESTART_MS);
       void node.ready.then(() => {
         pause = INITIAL_RESTART_MS;
-        print(`Node ${end.id} is running again.`);
+        print(`Node ${end.id} is running again, with pid ${node.pid}.`);
       });
       end = await node.ended;
     }
@@ -378,7 +408,7 @@ function describeExit({ id, log, error, code, signal }: NodeExit): string {
 /** Appends a node's stderr to its log file, and returns the output that best explains its exit. */
 async function writeLog(stderr: ReadableStream<Uint8Array<ArrayBuffer>>, path: string): Promise<string> {
   const tail: string[] = [];
-  for await (const line of stderr.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
+  for await (const line of createInterface({ input: Readable.from(stderr) })) {
     if (tail.push(line) > MAX_TAIL_LINES) tail.shift();
     try {
       Deno.writeTextFileSync(path, `${line}\n`, { append: true, mode: 0o600 });

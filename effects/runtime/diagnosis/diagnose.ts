@@ -311,9 +311,9 @@ function summarizeSymptoms(
   evidence: Evidence,
 ): readonly Consequence[] {
   const outages = faults.filter(({ cause }) => OUTAGES.includes(cause.type));
-  // A stalled majority records no symptom, and the other nodes may have had no request to lose.
-  const stalls = root.cause.type === "StoodStill" ? root.parts : [];
-  const unavailable = [...symptoms, ...stalls].filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(
+  // A stalled or crashed majority records no symptom, and the other nodes may have had no request to lose.
+  const silences = root.cause.type === "StoodStill" || root.cause.type === "Crashed" ? root.parts : [];
+  const unavailable = [...symptoms, ...silences].filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(
     ({ from, to }) => {
       const at = to === Infinity ? evidence.end : (from + to) / 2;
       const out = outages.filter((outage) =>

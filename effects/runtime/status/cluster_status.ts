@@ -10,6 +10,8 @@ export interface MemberOverview {
   /** `up`, `stalled`, `unreachable`, or `empty` if a node without data has taken its place. */
   readonly state: string;
   readonly address: string | null;
+  /** Where the member serves its status page. Present only if that is known. */
+  readonly http?: string;
   readonly version: string | null;
   /** The number of committed entries that the member has yet to receive or apply. */
   readonly lag: number | null;
@@ -28,12 +30,14 @@ export interface ClusterStatus {
   readonly health: string;
   /** Ongoing problems, the most severe first. */
   readonly problems: readonly string[];
-  /** What to do about the problems. Older releases do not send it. */
+  /** What to do about the problems. */
   readonly nextSteps?: readonly string[];
   /** Remarks that do not affect `health`, such as members whose HTTP port did not answer, or the job's trouble. */
   readonly notes: readonly string[];
   /** The notes about what keeps going wrong, which the screens show near the top. */
   readonly warnings?: readonly string[];
+  /** The latest elections and outages that are over, the newest first. They do not affect `health`. */
+  readonly recent?: readonly string[];
   /** How many more voters can fail before writes stop. Null if the quorum is already lost. */
   readonly failureTolerance: number | null;
   /** The job, if a member has one. It affects neither `health` nor `problems`, so that a deploy can ship its fix. */
@@ -52,7 +56,12 @@ export const StringOrNull: t.Type<string | null> = t.union([t.string, t.null]);
 
 /** Enumerations are plain strings, so that the CLI can show the status of a newer release. */
 export const ClusterStatus: t.Type<ClusterStatus> = t.intersection([
-  t.partial({ job: JobStatusCodec, nextSteps: t.readonlyArray(t.string), warnings: t.readonlyArray(t.string) }),
+  t.partial({
+    job: JobStatusCodec,
+    nextSteps: t.readonlyArray(t.string),
+    recent: t.readonlyArray(t.string),
+    warnings: t.readonlyArray(t.string),
+  }),
   t.type({
     health: t.string,
     problems: t.readonlyArray(t.string),
@@ -64,7 +73,7 @@ export const ClusterStatus: t.Type<ClusterStatus> = t.intersection([
     commit: t.number,
     observer: t.number,
     members: t.readonlyArray(t.intersection([
-      t.partial({ appVersion: t.number, tieBreaker: t.boolean }),
+      t.partial({ appVersion: t.number, http: t.string, tieBreaker: t.boolean }),
       t.type({
         id: t.number,
         role: t.string,

@@ -6,7 +6,7 @@ import { describeJob, jobAlarm } from "./describe_job.ts";
 import { type Column, columnsOf, describeTolerance, footnotesOf, headlineOf } from "./format.ts";
 
 export function statusPage(status: ClusterStatus): Response {
-  const { health, job, members, nextSteps = [], problems, warnings = [] } = status;
+  const { health, job, members, nextSteps = [], problems, recent = [], warnings = [] } = status;
   const columns = columnsOf(status);
   const isAlarming = jobAlarm(status) !== undefined;
   const headline = headlineOf(status) + (isAlarming ? "." : "");
@@ -23,6 +23,8 @@ export function statusPage(status: ClusterStatus): Response {
       <thead><tr>${columns.map(([title]) => `<th scope="col">${title}</th>`).join("")}</tr></thead>
       <tbody>${members.map((member) => memberRow(member, columns)).join("")}</tbody>
     </table>
+    ${links(status)}
+    ${recent.length === 0 ? "" : `<section class="recent">${list("Recent elections and outages", recent)}</section>`}
     ${footnotesOf(status).map((note) => `<p class="note">${withCode(note)}</p>`).join("")}`,
   );
 }
@@ -42,6 +44,17 @@ export function signInPage(): Response {
       <input id="token" type="password" autocomplete="off" required autofocus> <button>Show status</button>
     </form>`,
   );
+}
+
+/** A peer supplies its own address, so only a plain host and port become a link. */
+const HOST_AND_PORT = /^(?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i;
+
+/** The links stay on the page when its own node stops responding. */
+function links({ members }: ClusterStatus): string {
+  const items = members.flatMap(({ http = "", id }) =>
+    HOST_AND_PORT.test(http) ? `<a href="//${http}/">node ${id}</a>` : []
+  );
+  return items.length < 2 ? "" : `<nav aria-label="Other nodes">The same page on ${items.join(", ")}</nav>`;
 }
 
 function memberRow(member: MemberOverview, columns: readonly Column[]): string {
@@ -98,7 +111,10 @@ async function refresh() {
   } catch {
     main.className = "stale";
     document.title = "No response · raftfold";
-    alert.textContent = "This node is not responding. Last updated at " + updated.toISOString().slice(11, 19) + " UTC.";
+    alert.textContent = "This node is not responding. Last updated at " + updated.toISOString().slice(11, 19) + " UTC." +
+      (main.querySelector("nav") ? " Try another node: " : "");
+    const others = [...main.querySelectorAll("nav a")].filter((link) => link.host !== location.host);
+    alert.append(...others.flatMap((link) => [link.cloneNode(true), " "]));
   }
   schedule();
 }
@@ -124,8 +140,8 @@ body { max-width: 70rem; margin: 0 auto; padding: 1.5rem 1rem; background: var(-
 .healthy, .up { --tone: var(--good); }
 .degraded, .stalled { --tone: var(--warn); }
 .alarming, .unavailable, .unreachable { --tone: var(--bad); }
-.summary, table { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 1rem 0; }
-.summary { padding: 1rem 1.25rem; border-left: 6px solid var(--tone, var(--line)); }
+.summary, .recent, table { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 1rem 0; }
+.summary, .recent { padding: 1rem 1.25rem; border-left: 6px solid var(--tone, var(--line)); }
 h1 { margin: 0; font-size: 1.75rem; color: var(--tone); }
 h2 { margin: 1rem 0 0; font-size: 1rem; }
 p, ul { margin: .25rem 0; }
@@ -139,6 +155,8 @@ th, td::before, .note { color: var(--muted); font-size: .85rem; font-weight: 400
 td:first-child, [data-label=State], .leader [data-label=Role] { font-weight: 600; }
 [data-label=State] { color: var(--tone); }
 [role=alert] { color: var(--bad); font-weight: 600; }
+.recent h2 { margin: 0; }
+a { color: inherit; }
 .stale { filter: grayscale(1); opacity: .6; }
 input, button { font: inherit; padding: .4rem .75rem; margin-top: .5rem; }
 @media (max-width: 64rem) {

@@ -23,6 +23,9 @@ const MAX_SILENCE_MS = 3_000;
 
 const MIN_CRASH_LOOP = 3;
 
+/** `doctor` lists the older ones. */
+const MAX_RECENT_EVENTS = 5;
+
 /** What every rule of the overview is given. */
 interface Facts extends ClusterView {
   readonly removed: readonly number[];
@@ -87,6 +90,7 @@ function clusterOverview(facts: Facts, common: Common): ClusterStatus {
     health: whyUnavailable(facts) !== null ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
     notes: [...alarm ? [alarm] : [], ...common.warnings ?? [], ...FOOTNOTES.flatMap((rule) => rule(facts))],
+    recent: recentEvents(facts),
     failureTolerance: failureTolerance(facts),
     leader,
     members: relativeToMedianClock(members),
@@ -127,8 +131,13 @@ function factsOf(askedId: number, answers: CollectedReports): Facts {
   const findings = diagnoseCollected(answers);
   const ongoing = findings.filter((one) => one.to === null && !isHarmlessLoss(one));
   const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
+  const listed = answers.reports.toSorted((a, b) => (a.applied ?? 0) - (b.applied ?? 0)).flatMap(({ members }) =>
+    members
+  );
   const members = observer.members.map((member): MemberOverview => {
-    const overview = overviewOf(member, current.find(({ id }) => id === member.id), observer, maxSilenceMs);
+    const http = listed.findLast(({ http, id }) => id === member.id && http !== undefined)?.http;
+    const own = current.find(({ id }) => id === member.id);
+    const overview = { ...overviewOf(member, own, observer, maxSilenceMs), ...http && { http } };
     if (removed.includes(member.id)) return { ...overview, role: "removed" };
     return isEmpty(member.id, ongoing) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
@@ -243,6 +252,15 @@ function missingProgram(facts: Facts): Sentences {
   const hasProgram = facts.members.some(({ state, tieBreaker }) => state === "up" && !tieBreaker);
   if (hasProgram || whyUnavailable(facts) !== null) return [];
   return ["Only tie-breakers are up, so no process runs your program."];
+}
+
+// ---- History ----
+
+/** A finding names the elections that it caused, and any other election is a finding of its own. */
+function recentEvents(facts: Facts): Sentences {
+  const shown = crashLoops(facts);
+  return facts.findings.filter(({ to }) => to !== null).sort((a, b) => (b.to ?? 0) - (a.to ?? 0)).map(describeFinding)
+    .filter((text) => !shown.includes(text)).slice(0, MAX_RECENT_EVENTS);
 }
 
 // ---- Warnings and footnotes ----

@@ -57,7 +57,7 @@ Deno.test("a node that exits is restarted while the others keep running", async 
   assertEquals(nodes.map((lives) => lives.length), [1, 1, 2]);
   nodes[2][1].run();
   await clock.advance(0);
-  assertEquals(said.splice(0), ["Node 3 is running again."]);
+  assertEquals(said.splice(0), [`Node 3 is running again, with pid ${supervisor.pids[2]}.`]);
   assertEquals((await supervisor.stop()).map(({ id }) => id), [1, 2, 3]);
   assertEquals(said, []);
 });

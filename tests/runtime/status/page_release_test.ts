@@ -29,6 +29,8 @@ for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
 
     await page.route("**/*", (route) => route.abort());
     await page.getByText(/^This node is not responding\. Last updated at [\d:]{8} UTC/).waitFor();
+    const others = await page.getByRole("alert").getByRole("link").evaluateAll((links) => links.map(String));
+    assertEquals(others, [1, 3].map((id) => new URL(kv.url(id)).href));
     await page.close();
   }, { viewport: { width, height: 900 }, colorScheme, opensViewer: false }));
 }

@@ -136,6 +136,8 @@ export class SelfWatch {
   connected(peer: NodeId, session: string, starts: number): void {
     const before = this.#sessions.get(peer);
     this.#sessions.set(peer, session);
+    // The time for which a process was down is no wait for its disk.
+    if (before !== session) this.#lacking.delete(peer);
     if (before === undefined || before === session) return;
     this.#parts.journal.add({ type: "PeerStarted", peer, start: starts });
   }
