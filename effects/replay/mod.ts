@@ -30,6 +30,7 @@ export { openTimeline } from "./timeline/open_timeline.ts";
 
 // The types that those signatures need.
 export type { Version } from "../wire/version.ts";
+export type { Disruption, Link, TimedDisruption } from "./common/disruption.ts";
 export type { Difference, StepDifference } from "./common/difference.ts";
 export type { FirstDifference } from "./edit/first_difference.ts";
 export type { Edits } from "./edit/fork.ts";

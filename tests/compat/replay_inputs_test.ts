@@ -54,12 +54,13 @@ testWithFiles("rotated files are read back to a node's first start", async () =>
   }
 });
 
-testWithFiles("a file that was rotated during a run fails no directory", async () => {
+testWithFiles("a file that was rotated during a run fails a directory, unless missing lines are allowed", async () => {
   const lacksHeader = logOf([1]).replace(/^.*\n/, "") + logOf([1], 3);
   const files = { "n1.jsonl": logOf([1], 5), "n1.jsonl.1": lacksHeader, "n1.jsonl.2": logOf([1]) };
   const folder = tempDirectory();
   for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${name}`, text);
-  assertEquals((await run("replay", folder)).code, 0);
+  assertEquals((await run("replay", folder)).code, 1);
+  assertEquals((await run("replay", folder, "--allow-missing")).code, 0);
 });
 
 const RPCS = [

@@ -1,4 +1,5 @@
 // What `replay` prints about message logs, as text and as JSON.
+import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { many } from "../../replay/common/describe.ts";
 import { linesOfSentences } from "../../replay/common/sentence.ts";
@@ -24,6 +25,8 @@ export interface FoldedLog {
   readonly joining: Joining;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
+  /** Those that are stopped at the end. Null unless the log has the whole run of a test cluster. */
+  readonly stopped: ReadonlySet<NodeId> | null;
   /** The nodes that received a message, as the log names them. */
   readonly receivers: string;
   /** The kinds of the hints that name a broken rule of the contract for hosts. */
@@ -36,7 +39,7 @@ export interface FoldedLog {
 const MAX_LISTED_NOTES = 12;
 
 export function formatLog(log: FoldedLog): readonly string[] {
-  const { isRecorded, name, nodes, receivers, report, story } = log;
+  const { isRecorded, name, nodes, receivers, report, stopped, story } = log;
   const warnings = describeSkippedRules(report).map((text) => `Partial check. ${text}`);
   const verdict = linesOfSentences(describeReport(report)).slice(warnings.length).map((line) => `  ${line}`);
   if (report.isIllustration) {
@@ -48,7 +51,9 @@ export function formatLog(log: FoldedLog): readonly string[] {
       ? [countNotes(story), ...describeSample(story.latestElection, name)]
       : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
     ...isRecorded ? [] : describeFold(story),
-    ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
+    ...nodes.map((node) =>
+      `  At the end node ${node.id} is ${stopped?.has(node.id) ? "stopped" : describeNode(node)}.`
+    ),
   ];
   // What has gone wrong must be on the first screen.
   const body = !hasFindings(log)
@@ -63,8 +68,8 @@ export function hasFindings({ report, story }: FoldedLog): boolean {
   return report.verdict === "failed" || story.objections.count > 0;
 }
 
-export function isBrief({ isRecorded, report, story: { events, ignored } }: FoldedLog): boolean {
-  return isRecorded && !hasProvenHarm(report) && events.count + ignored.count > MAX_LISTED_NOTES;
+export function isBrief({ isRecorded, report, stopped, story: { events, ignored } }: FoldedLog): boolean {
+  return isRecorded && stopped === null && !hasProvenHarm(report) && events.count + ignored.count > MAX_LISTED_NOTES;
 }
 
 /** A broken contract needs no more than its hint. */
@@ -95,7 +100,7 @@ function describeFold({ fold }: LogSummary): readonly string[] {
 
 function describeSample({ count, first, last }: EventSample, name: string): readonly string[] {
   const formatEvent = ({ file = name, line, node, text }: NotableEvent): string =>
-    `  ${file === name ? "line " : `${file}:`}${line}: node ${node} ${text}`;
+    `  ${file === name ? "line " : `${file}:`}${line}: ${node === 0 ? "" : `node ${node} `}${text}`;
   const between = count - first.length - last.length;
   return [
     ...first.map(formatEvent),
@@ -104,14 +109,20 @@ function describeSample({ count, first, last }: EventSample, name: string): read
   ];
 }
 
-export function toJson({ joining, name, nodes, report, story }: FoldedLog): object {
+export function toJson({ joining, name, nodes, report, stopped, story }: FoldedLog): object {
   const { file: _file, violations: _violations, hints: _hints, ...details } = report;
   return {
     name,
     ...joining.isJoined && { joined: joining.files },
     ...details,
     summary: summaryToJson(story.summary),
-    nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({ id, role, term, commit, last })),
+    nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({
+      id,
+      role: stopped?.has(id) ? "stopped" : role,
+      term,
+      commit,
+      last,
+    })),
     fold: story.fold,
     events: story.events,
     ignored: story.ignored,

@@ -17,6 +17,8 @@ export interface ReplayResult {
 /** The result for one recording, with details of its diverging steps. */
 export interface DetailedReplayResult extends ReplayResult {
   readonly wrong: readonly WrongStep[];
+  /** The number of segment files that are missing between others. */
+  readonly missing: number;
 }
 
 export const NOT_SHUT_DOWN = "the file is intact, but shows no graceful shutdown";
@@ -31,12 +33,17 @@ const MAX_LISTED = 5;
 export function formatResult(replayed: DetailedReplayResult, isOneOfSeveral: boolean): readonly string[] {
   return [
     ...describeReplayResult(replayed),
+    ...replayed.missing > 0 ? [`  ${describeMissingFiles(replayed.missing)}`] : [],
     ...isOneOfSeveral ? describeEvents(replayed.summary).map((line) => `  ${line}`) : [],
     ...replayed.wrong.flatMap((step) => [
       ...describeDifference(step.difference),
       ...describeWrongStep(step).map((line) => `    ${line}`),
     ]),
   ];
+}
+
+export function describeMissingFiles(count: number): string {
+  return `${many(count, "file is", "files are")} missing between the others`;
 }
 
 /** A summary line, followed by notes about gaps and unfinished runs. */

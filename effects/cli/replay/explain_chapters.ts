@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { DescribeOptions } from "../../replay/explain/describe_entry.ts";
+import { type DescribeOptions, onlyDescriber } from "../../replay/explain/describe_entry.ts";
 import { explainClientError } from "../../replay/explain/client_error.ts";
 import { explainIndex, knowsIndex } from "../../replay/explain/entry.ts";
 import { explainKey } from "../../replay/explain/key.ts";
@@ -51,7 +51,7 @@ export function answerQuery(
   }
   if (index !== undefined) {
     if (!knowsIndex(timeline, index)) return E.left(indexNotFound(timeline, index));
-    return E.right([{ title: `Index ${index}`, sentences: explainIndex(timeline, index, words) }]);
+    return E.right([{ title: `Index ${index}`, sentences: explainIndex(timeline, index, onlyDescriber(words)) }]);
   }
   if (term !== undefined) {
     const terms = activeTerms(timeline);
@@ -61,7 +61,7 @@ export function answerQuery(
   if (step !== undefined) {
     return pipe(
       resolveStep(timeline, step),
-      E.map((number) => [{ title: "", sentences: explainStep(timeline, number, words) }]),
+      E.map((number) => [{ title: "", sentences: explainStep(timeline, number, onlyDescriber(words)) }]),
     );
   }
   if (ticket !== undefined) {

@@ -4,7 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { shellOf } from "../../json/shell_marks.ts";
 import type { KeyOptions } from "../../replay/explain/key_writes.ts";
-import { describeKvData } from "../../replay/explain/kv_data.ts";
+import { describeCommand } from "../../replay/explain/describe_entry.ts";
 import { nodeCommandWords } from "../../replay/explain/node_commands.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
@@ -40,7 +40,7 @@ export function wordsForLog(module: DataModule | undefined): KeyOptions {
   return {
     describe(data): string | null {
       const said = module(data);
-      return typeof said === "string" ? said : describeKvData(data);
+      return typeof said === "string" ? said : describeCommand(data);
     },
   };
 }

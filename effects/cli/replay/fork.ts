@@ -19,9 +19,11 @@ import { many } from "../../replay/common/describe.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
+import { parseJson } from "../../base/parse_json.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, printData, withProgress } from "../terminal/output.ts";
 import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";
+import { stoppedBy } from "../../replay/common/disruption.ts";
 import { logOf } from "./log_output.ts";
 import type { ForkOptions } from "./options.ts";
 import { makeDirectory, writeFile } from "./output_files.ts";
@@ -116,7 +118,9 @@ function forkCluster(
         if (forked.steps.length >= maxSteps) {
           output.err(`warning: the fork ends early, after ${many(maxSteps, "step")}, because its nodes keep sending.`);
         }
-        const log = isLog ? [...logOf(() => eventsOfFork(timeline, forked), timeline, input.recordings)] : null;
+        const log = isLog
+          ? [...logOf(() => eventsOfFork(timeline, forked), timeline, input.recordings, forked.disruptions)]
+          : null;
         if (out === undefined) return log ?? [];
         if (log !== null) orThrow(await writeFile(out, log, input.recordings)());
         const files = log === null ? await writeRecordings(runsOfFork(timeline, forked), out, input, step) : [out];
@@ -143,10 +147,15 @@ async function writeRecordings(
   return files;
 }
 
-function toJson({ diverged, nodes, steps, vanished }: ForkedTimeline, files: readonly string[], at: number): unknown {
+function toJson(
+  { disruptions = [], diverged, nodes, steps, vanished }: ForkedTimeline,
+  files: readonly string[],
+  at: number,
+): unknown {
+  const stopped = stoppedBy(disruptions);
   const states = [...nodes.values()].map(({ id, role, term, commit, log: { last } }) => ({
     id,
-    role,
+    role: stopped.has(id) ? "stopped" : role,
     term,
     commit,
     last,
@@ -155,10 +164,11 @@ function toJson({ diverged, nodes, steps, vanished }: ForkedTimeline, files: rea
 }
 
 function describe(
-  { diverged, nodes, steps, vanished }: ForkedTimeline,
+  { disruptions = [], diverged, nodes, steps, vanished }: ForkedTimeline,
   files: readonly string[],
   { at, to }: ForkOptions,
 ): readonly string[] {
+  const stopped = stoppedBy(disruptions);
   return [
     `${many(steps.length, "step")} after step ${at}; ${many(vanished.length, "recorded step")} did not happen.`,
     diverged.size === 0
@@ -166,7 +176,9 @@ function describe(
       : `${
         capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))
       } received inputs that differ from the recording.`,
-    ...[...nodes.values()].map((node) => `At the end node ${node.id} is ${describeNode(node)}.`),
+    ...[...nodes.values()].map((node) =>
+      `At the end node ${node.id} is ${stopped.has(node.id) ? "stopped" : describeNode(node)}.`
+    ),
     `${to === "log" ? "Log" : "Recordings"}: ${files.join(", ")}`,
   ];
 }
@@ -222,7 +234,7 @@ function readEdit(text: string): Either<Problem, readonly [number, Message]> {
 /** Parses a message in the JSON form of a recording or a message log. */
 function readMessage(option: string, text: string): Either<Problem, Message> {
   return pipe(
-    E.tryCatch((): unknown => JSON.parse(text), (error) => `invalid JSON (${reasonOf(error)})`),
+    E.tryCatch((): unknown => parseJson(text), (error) => `invalid JSON (${reasonOf(error)})`),
     E.flatMap((value) => pipe(decodeAnyMessage(value), E.mapLeft((why) => `invalid message (${why})`))),
     E.mapLeft((why) => new BadInput(`${option}: ${why}: ${text}`)),
   );

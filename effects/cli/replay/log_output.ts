@@ -3,6 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "../../replay/edit/logged_details.ts";
 import type { RunEvent } from "../../replay/edit/run_events.ts";
 import { type LogStyle, writeLog } from "../../replay/edit/write_log.ts";
+import type { TimedDisruption } from "../../replay/common/disruption.ts";
+import { linesOfWholeRun, type WholeRunEvent } from "../../replay/message_log/formats/native/log_writer.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { findingsIn } from "../../replay/message_log/read_log.ts";
 import { findingsBehind } from "../../replay/message_log/translate.ts";
@@ -13,12 +15,15 @@ import type { Timeline } from "../../replay/timeline/timeline.ts";
 /**
  * The lines of a log with `events`, which belong to the `timeline` of `recordings` or to a fork of it. It is one log in
  * the order of the steps, unless `replay` would find something else in that form than in the logs of the processes.
+ * A fork passes its own `disruptions`.
  */
 export function logOf(
   events: () => Iterable<RunEvent>,
   timeline: Timeline,
   recordings: readonly NodeRecording[],
+  disruptions: Timeline["disruptions"] = timeline.disruptions,
 ): Iterable<string> {
+  if (disruptions !== undefined) return linesOfWholeRun(timeline.state(0).values(), interleave(events(), disruptions));
   const logs = findingsBehind(recordings);
   const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
   // Lines that a log has lost stay missing in its export.
@@ -43,6 +48,17 @@ export function logOf(
   // A fork may have other findings than its original.
   const [shared, byProcess] = tried;
   return (hasLostSteps || shared.verdict === byProcess.verdict ? shared : byProcess).lines;
+}
+
+function* interleave(events: Iterable<RunEvent>, disruptions: readonly TimedDisruption[]): Generator<WholeRunEvent> {
+  let [steps, next] = [0, 0];
+  for (const event of events) {
+    if (event.type !== "step") continue;
+    for (; disruptions[next]?.after <= steps; next++) yield disruptions[next];
+    yield { type: "input", node: event.after.id, message: event.message };
+    steps++;
+  }
+  yield* disruptions.slice(next);
 }
 
 /** Whether the recordings may lack a step, as after a crash or a rotation, or while a node is running. */

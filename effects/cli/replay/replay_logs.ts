@@ -4,6 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { many } from "../../replay/common/describe.ts";
+import { stoppedBy } from "../../replay/common/disruption.ts";
 import { isOmission } from "../../replay/message_log/events/notes.ts";
 import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
 import type { HooksFor } from "../../replay/message_log/replay_files.ts";
@@ -107,8 +108,8 @@ async function foldFiles(
     };
   };
   const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles })());
-  return logs.map(({ isRecorded, nodes: all, report, story: { groups, joining, losses, names } }, i) => {
-    const nodes = [...all.values()].filter(({ id }) => folds[i].active.has(id));
+  return logs.map(({ isRecorded, nodes: all, report, story: { disruptions, groups, joining, losses, names } }, i) => {
+    const nodes = [...all.values()].filter(({ id }) => disruptions !== undefined || folds[i].active.has(id));
     const ids = report.isIllustration
       ? new Set(
         groups.flatMap(({ events }) => [
@@ -125,6 +126,7 @@ async function foldFiles(
     const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
     const { story } = folds[i];
     const hasLosses = losses.length > 0;
-    return { name: report.file, hasLosses, isRecorded, joining, story, report, nodes, receivers, hostHints };
+    const stopped = disruptions === undefined ? null : stoppedBy(disruptions);
+    return { name: report.file, hasLosses, stopped, isRecorded, joining, story, report, nodes, receivers, hostHints };
   });
 }

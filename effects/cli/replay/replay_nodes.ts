@@ -12,10 +12,10 @@ import { attempt, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import {
+  describeMissingFiles,
   describeUnfinished,
   type DetailedReplayResult,
   formatResult,
-  type ReplayResult,
   replayResultToJson,
   unfinishedRuns,
   withDetails,
@@ -55,7 +55,7 @@ export function replayNodes(
 }
 
 function outcomeOfRecordings(
-  replayed: readonly ReplayResult[],
+  replayed: readonly DetailedReplayResult[],
   unfinished: readonly CutEnd[],
   total: RunSummary,
 ): Omit<Outcome, "skipped"> {
@@ -65,7 +65,8 @@ function outcomeOfRecordings(
   if (unfinished.length > 0) {
     failures.push(["unfinished-run", `the end record is missing in ${many(unfinished.length, "run")}`]);
   }
-  const omissions = replayed.flatMap(({ name, summary: { leftOut, unreachable } }) => [
+  const omissions = replayed.flatMap(({ missing, name, summary: { leftOut, unreachable } }) => [
+    ...missing > 0 ? [`${name}: ${describeMissingFiles(missing)}.`] : [],
     ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
     ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
   ]);
@@ -89,8 +90,12 @@ async function replayAll(
   const count = { bytes: 0 };
   for (const { name, records } of recordings) {
     const replay = new DetailedReplay(step);
+    let missing = 0;
     for await (const some of records(count)) {
-      for (const placed of some) replay.take(placed);
+      for (const placed of some) {
+        if (placed.record.type === "Segment") missing += placed.record.missing ?? 0;
+        replay.take(placed);
+      }
       await bar.update(count.bytes, total.steps + replay.summary.steps);
     }
     const { cuts, summary } = replay;
@@ -99,7 +104,7 @@ async function replayAll(
     for (const one of replay.wrong) {
       wrong.push(withGuess(step === undefined ? one : await withExpected(one, records())));
     }
-    const one = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong };
+    const one = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong, missing };
     replayed.push(one);
     bar.makeRoom();
     for (const line of formatResult(one, recordings.length > 1)) say(line);

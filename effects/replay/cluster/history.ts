@@ -4,7 +4,8 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Check, HostView } from "../checks/check.ts";
-import { LogWriter } from "../message_log/formats/native/log_writer.ts";
+import type { Link } from "../common/disruption.ts";
+import { linesOfWholeRun, type WholeRunEvent } from "../message_log/formats/native/log_writer.ts";
 
 /** One event in the run of a test cluster. */
 export type ClusterEvent =
@@ -18,7 +19,8 @@ export type ClusterEvent =
   }
   | { readonly type: "sent"; readonly message: PeerMessage }
   | { readonly type: "lost"; readonly message: PeerMessage; readonly reason: "dropped" | "partitioned" | "down" }
-  | { readonly type: "crashed"; readonly id: NodeId };
+  | { readonly type: "crashed"; readonly id: NodeId }
+  | { readonly type: "linksChanged"; readonly blocked: readonly Link[] };
 
 /** A linked list, newest event first, so that forks of a run share their common prefix. */
 export type History = { readonly event: ClusterEvent; readonly previous: History } | null;
@@ -32,11 +34,30 @@ export function eventsSince(history: History, since: History): ClusterEvent[] {
 
 /** Formats a run as a message log in JSON Lines. */
 export function toMessageLog(history: History): string {
-  const writer = new LogWriter();
-  return eventsSince(history, null).flatMap((event) => {
-    if (event.type === "started") return writer.begin(event.node);
-    return event.type === "stepped" ? [writer.message(event.before.id, event.message)] : [];
-  }).map((line) => `${line}\n`).join("");
+  const initial = new Map<NodeId, Node>();
+  const events = eventsSince(history, null).flatMap((event): readonly WholeRunEvent[] => {
+    if (event.type !== "started" || initial.has(event.node.id)) return loggedEvents(event);
+    initial.set(event.node.id, event.node);
+    return [];
+  });
+  return Array.from(linesOfWholeRun(initial.values(), events), (line) => `${line}\n`).join("");
+}
+
+function loggedEvents(event: ClusterEvent): readonly WholeRunEvent[] {
+  switch (event.type) {
+    case "started":
+      return [{ type: "restart", node: event.node.id, state: event.node }];
+    case "stepped":
+      return [{ type: "input", node: event.before.id, message: event.message }];
+    case "crashed":
+      return [{ type: "stop", node: event.id }];
+    case "linksChanged":
+      return [{ type: "links", blocked: event.blocked }];
+    case "lost":
+      return [{ type: "loss", reason: event.reason, message: event.message }];
+    case "sent":
+      return [];
+  }
 }
 
 /**
@@ -85,6 +106,7 @@ export class HistoryChecker {
         hosts[event.id - 1] = { ...hosts[event.id - 1], node: null };
         return this.#checks.forEach((check) => check.crashed?.(hosts[event.id - 1], cluster));
       case "lost":
+      case "linksChanged":
         return;
     }
   }

@@ -10,6 +10,7 @@ import { type DurableState, EMPTY_DISK, type Host } from "../../host/pure_host.t
 import type { Check } from "../checks/check.ts";
 import { allChecks } from "../checks/invariants/all_checks.ts";
 import { oneLeaseAtATime } from "../checks/invariants/fitness.ts";
+import type { Link } from "../common/disruption.ts";
 import type { History } from "./history.ts";
 
 /** Options for `createCluster`. */
@@ -76,8 +77,7 @@ export interface State {
   /** Node `id` is at position `id - 1`. A crashed host keeps its last state. */
   readonly hosts: readonly Host[];
   readonly crashed: readonly NodeId[];
-  /** Blocked links, as `linkKey` names them. */
-  readonly blocked: readonly string[];
+  readonly blocked: readonly Link[];
   readonly inFlight: readonly Packet[];
   readonly packetCount: number;
   readonly proposalCount: number;
@@ -115,11 +115,6 @@ export function initialDisk(initial: InitialDisk | undefined): DurableState {
   requireInteger("commit", commit, 0);
   const entries = log.map((term, i) => entryAt(proposal(new TextEncoder().encode(`${i + 1}/${term}`)), i + 1, term));
   return { hardState: { term, vote: O.fromNullable(vote), commit }, log: Log.of(ORIGIN, entries), snapshot: null };
-}
-
-/** Names the link from one node to another. */
-export function linkKey(from: NodeId, to: NodeId): string {
-  return `${from}>${to}`;
 }
 
 /** Throws unless `value` is an integer of at least `min`. */

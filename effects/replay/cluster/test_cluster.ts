@@ -3,19 +3,14 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { FUNCTION, type OptionType } from "../../base/options/types.ts";
 import { type Host, isForPeer } from "../../host/pure_host.ts";
 import { isInstance } from "../../base/realm.ts";
 import { Violation } from "../checks/check.ts";
+import { isBlocked, type Link } from "../common/disruption.ts";
 import { type ClusterEvent, eventsSince, HistoryChecker, toMessageLog } from "./history.ts";
-import {
-  emptyState,
-  initialDisk,
-  linkKey,
-  type Packet,
-  requireInteger,
-  type State,
-  type TestClusterOptions,
-} from "./state.ts";
+import { emptyState, initialDisk, type Packet, requireInteger, type State, type TestClusterOptions } from "./state.ts";
 import * as transitions from "./transitions.ts";
 import { recognizeAcrossCopies } from "../../base/problem.ts";
 
@@ -23,6 +18,20 @@ import { recognizeAcrossCopies } from "../../base/problem.ts";
 export type MessageFilter =
   | { readonly type?: PeerMessage["type"]; readonly from?: NodeId; readonly to?: NodeId; readonly id?: number }
   | ((message: PeerMessage) => boolean);
+
+const NUMBER: OptionType = { name: "a number", is: (value) => typeof value === "number" };
+const OBJECT: OptionType = { name: "an object", is: (value) => typeof value === "object" && value !== null };
+
+/** The ranges of the numbers, and the fields of `raft`, are checked where they are used. */
+const CLUSTER_OPTIONS: OptionTable<TestClusterOptions> = {
+  seed: NUMBER,
+  raft: OBJECT,
+  latency: { name: "a number of ticks, or [min, max]", is: (value) => NUMBER.is(value) || Array.isArray(value) },
+  spares: NUMBER,
+  disks: OBJECT,
+  step: FUNCTION,
+  checks: FUNCTION,
+};
 
 /** Creates a cluster of `size` voters, with IDs from 1. All start as followers. */
 export function createCluster(size: number = 3, options: TestClusterOptions = {}): TestCluster {
@@ -45,7 +54,8 @@ export class TestCluster {
   }
 
   /** The same as {@linkcode createCluster}. */
-  static create(size: number, options: TestClusterOptions = {}): TestCluster {
+  static create(size: number, given: TestClusterOptions = {}): TestCluster {
+    const options = decodeOrThrow(given, CLUSTER_OPTIONS);
     const { spares = 0, disks = {} } = options;
     requireInteger("cluster size", size, 1);
     requireInteger("spares", spares, 0);
@@ -144,13 +154,12 @@ export class TestCluster {
 
   /** Restores the link between two nodes, in both directions. */
   connect(a: NodeId, b: NodeId): TestCluster {
-    const links = this.#links(a, b);
-    return this.#next({ ...this.#state, blocked: this.#state.blocked.filter((link) => !links.includes(link)) });
+    return this.#next(transitions.unblock(this.#state, this.#links(a, b)));
   }
 
   /** Restores all links. */
   heal(): TestCluster {
-    return this.#next({ ...this.#state, blocked: [] });
+    return this.#next(transitions.unblock(this.#state, this.#state.blocked));
   }
 
   /** Stops a node. Its disk and state machine survive. */
@@ -215,7 +224,7 @@ export class TestCluster {
 
   /** Whether the link from one node to another is open. */
   isConnected(from: NodeId, to: NodeId): boolean {
-    return !this.#state.blocked.includes(this.#links(from, to)[0]);
+    return !isBlocked(this.#state.blocked, ...this.#links(from, to)[0]);
   }
 
   /** The matching messages in flight, by default all, in the order they were sent. */
@@ -228,7 +237,7 @@ export class TestCluster {
     return eventsSince(this.#state.history, since === undefined ? null : since.#state.history);
   }
 
-  /** The run as a message log, which `replay`, `explain` and `view` read. */
+  /** The run as a message log, which `replay`, `explain` and `view` read. It includes crashes, partitions and losses. */
   messageLog(): string {
     return toMessageLog(this.#state.history);
   }
@@ -250,12 +259,12 @@ export class TestCluster {
     return next;
   }
 
-  #block(links: readonly string[]): TestCluster {
-    return this.#next({ ...this.#state, blocked: [...new Set([...this.#state.blocked, ...links])] });
+  #block(links: readonly Link[]): TestCluster {
+    return this.#next(transitions.block(this.#state, links));
   }
 
-  #links(a: NodeId, b: NodeId): string[] {
-    return [linkKey(this.#host(a).id, this.#host(b).id), linkKey(b, a)];
+  #links(a: NodeId, b: NodeId): Link[] {
+    return [[this.#host(a).id, this.#host(b).id], [b, a]];
   }
 
   #host(id: NodeId): Host {

@@ -19,7 +19,8 @@ import {
 } from "../../host/pure_host.ts";
 import { seededRandom } from "../../base/random/random.ts";
 import type { ClusterEvent } from "./history.ts";
-import { linkKey, type Packet, type State } from "./state.ts";
+import { isBlocked, type Link } from "../common/disruption.ts";
+import type { Packet, State } from "./state.ts";
 
 /** Turns nodes that reply to each other forever into an error instead of a hanging test. */
 const MAX_DELIVERIES = 100_000;
@@ -36,6 +37,21 @@ export function start(state: State, id: NodeId, disk: DurableState, machine: Mac
 /** Stops a node. Messages that it has already sent stay in flight. */
 export function crash(state: State, id: NodeId): State {
   return record({ ...state, crashed: [...state.crashed, id] }, { type: "crashed", id });
+}
+
+/** Blocks `links`, in addition to those that are blocked. */
+export function block(state: State, links: readonly Link[]): State {
+  const added = links.filter(([from, to], i) => !isBlocked([...state.blocked, ...links.slice(0, i)], from, to));
+  return withBlocked(state, [...state.blocked, ...added]);
+}
+
+export function unblock(state: State, links: readonly Link[]): State {
+  return withBlocked(state, state.blocked.filter(([from, to]) => !isBlocked(links, from, to)));
+}
+
+function withBlocked(state: State, blocked: readonly Link[]): State {
+  if (blocked.length === state.blocked.length) return state;
+  return record({ ...state, blocked }, { type: "linksChanged", blocked });
 }
 
 /** Whether the node exists and has not crashed. */
@@ -74,7 +90,7 @@ function reportFacts(state: State): State {
 function peerReports(state: State, { configuration, election, id, options: { promiseMs = 0 } }: Node): PeerStatus[] {
   return state.hosts.filter((host) => host.id !== id && configuration.members.includes(host.id)).flatMap(({ node }) => {
     const [priority, { stalled }] = [claimedPriority(node), node.election.status];
-    const healthy = isUp(state, node.id) && !state.blocked.includes(linkKey(node.id, id)) && isFit(node) && !stalled;
+    const healthy = isUp(state, node.id) && !isBlocked(state.blocked, node.id, id) && isFit(node) && !stalled;
     const known = election.peers.find(({ peer }) => peer === node.id);
     if (known?.healthy === healthy && known.priority === priority) return [];
     return [{ type: "PeerStatus", peer: node.id, healthy, priority, promiseMs }];
@@ -95,7 +111,7 @@ export function settle(initial: State, matches: (packet: Packet) => boolean): St
 /** Delivers a packet, or loses it if its link is blocked or its receiver is down. */
 export function deliver(state: State, packet: Packet): State {
   const { message } = packet;
-  if (state.blocked.includes(linkKey(message.from, message.to))) return lose(state, packet, "partitioned");
+  if (isBlocked(state.blocked, message.from, message.to)) return lose(state, packet, "partitioned");
   if (!isUp(state, message.to)) return lose(state, packet, "down");
   return reportSnapshot(receive(remove(state, packet), message.to, message), message, true);
 }

@@ -4,17 +4,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type {
-  IgnoreReason,
-  Message,
-  MessageIgnored,
-  OwnStatus,
-  RequestPreVote,
-  RequestVote,
-} from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
+import type { IgnoreReason, Message, MessageIgnored, OwnStatus } from "../../../core/message.ts";
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
-import { whyNoVote, type WhyRefused } from "../../../core/vote.ts";
 import { listInWords } from "../../base/words.ts";
 import { quoteReason } from "../../runtime/findings/move_reasons.ts";
 
@@ -264,57 +255,6 @@ export function describeReason(reason: RoleChangeReason): string {
   }
 }
 
-/** Why `voter` refuses or ignores a vote request, as a clause. Null if it grants its vote. */
-export function describeNoVote(voter: Node, request: RequestVote | RequestPreVote): string | null {
-  const why = O.toNullable(whyNoVote(voter, request));
-  switch (why?.type) {
-    case undefined:
-      return null;
-    case "StaleTerm":
-      return `it is already in term ${why.term}`;
-    case "LeaderActive": {
-      if (why.lead === voter.id) return "it is the leader and recently heard from a majority";
-      const when = voter.electionElapsed === 0 ? "just" : many(voter.electionElapsed, "tick");
-      return `it has heard from leader ${why.lead} ${when} before, within the election timeout`;
-    }
-    case "Promised": {
-      const { election: { isPromiseRenewed, promisedMs, shortPromise }, options: { promiseMs = 0 } } = voter;
-      const isRenewed = isPromiseRenewed || shortPromise?.isRenewed;
-      const left = milliseconds(Math.max(promisedMs, shortPromise?.remainingMs ?? 0, isRenewed ? promiseMs : 0));
-      return `it promised at its last heartbeat or restart not to vote for another ${left}, which protects leases`;
-    }
-    case "LacksLostEntries":
-      return `it lost log entries up to ${position(why.lost)} to corruption, and the candidate's log ends at ` +
-        position(request.last);
-    case "EmptyLog":
-      return "the candidate's log is empty, although the cluster already has a log";
-    case "HigherTermAnnounced":
-      return `it is waiting for a restored node that starts in term ${why.term} to campaign`;
-    case "VotedForAnother":
-      if (why.vote !== voter.id) return describeVoteRefusal(why);
-      return request.term > voter.term
-        ? "it is campaigning too, and goes first by priority or ID"
-        : "it has voted for itself";
-    case "LeaderKnown":
-      return describeVoteRefusal(why);
-    case "LogBehind":
-      return `${describeVoteRefusal(why)}: it ends at ${position(request.last)}, its own at ` +
-        position(voter.log.last);
-  }
-}
-
-/** Why a voter refuses. */
-export function describeVoteRefusal(why: WhyRefused): string {
-  switch (why.type) {
-    case "VotedForAnother":
-      return `it has voted for ${why.vote}`;
-    case "LeaderKnown":
-      return `it knows of leader ${why.lead}`;
-    case "LogBehind":
-      return "the candidate's log is behind its own";
-  }
-}
-
 /** Why a request was rejected. */
 export function describeRejection(reason: RejectReason): string {
   return REJECTIONS[reason];
@@ -373,9 +313,4 @@ function describePersist({ hardState, entries, snapshot, sync, then }: Persist):
 
 function article(word: string): string {
   return /^[AEIOU]/.test(word) ? "an" : "a";
-}
-
-/** Why a voter ignores a vote request. */
-export function whyVoteIgnored(before: Node, message: RequestVote | RequestPreVote): string {
-  return describeNoVote(before, message) ?? "it cannot answer";
 }

@@ -1,6 +1,8 @@
 // Forks one node's run by changing its inputs after a given step. Peers do not react: their messages stay as recorded.
 // `fork_timeline.ts` forks a whole cluster.
 import type { Message } from "../../../core/message.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { implementing, required } from "../../base/options/types.ts";
 import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Input, Run } from "../recording/run.ts";
 
@@ -16,6 +18,16 @@ export interface Edits {
   readonly edit?: ReadonlyMap<number, Message>;
 }
 
+const ARRAY = { name: "an array", is: Array.isArray };
+
+/** The step numbers are checked against the run. */
+export const EDIT_OPTIONS: OptionTable<Edits> = {
+  at: required({ name: "a step number", is: (value) => typeof value === "number" }),
+  drop: ARRAY,
+  insert: ARRAY,
+  edit: implementing("a Map", "get", "keys"),
+};
+
 /** Thrown when an edit refers to a step or node that cannot be edited. */
 export class EditError extends Problem {
   /** The name of the error. */
@@ -25,7 +37,7 @@ recognizeAcrossCopies(EditError, "EditError");
 
 /** Applies `edits` to `run`. Throws {@linkcode EditError}. */
 export function forkRun(run: Run, edits: Edits): Run {
-  const { at, drop = [], insert = [], edit = new Map<number, Message>() } = edits;
+  const { at, drop = [], insert = [], edit = new Map<number, Message>() } = decodeOrThrow(edits, EDIT_OPTIONS);
   const last = run.before + run.inputs.length;
   if (!Number.isSafeInteger(at) || at < run.before || at > last) {
     throw new EditError(

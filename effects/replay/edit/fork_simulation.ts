@@ -1,16 +1,20 @@
 // Simulates a cluster after a fork, following the rules in `fork_timeline.ts`.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { isFromPeer, isSelfAddressed } from "../common/message_origin.ts";
 import { pushTo } from "../common/push_to.ts";
+import type { Disruption } from "../common/disruption.ts";
+import { restartedStates } from "../timeline/index/disruptions.ts";
+import { ForkedDisruptions } from "./forked_disruptions.ts";
 import { laterRun, latestRun } from "../timeline/index/runs.ts";
 import { stepsWhere } from "../timeline/index/steps.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 import { ForkedNode, messageKey, type SentMessage } from "./forked_node.ts";
 import { type Origin, originsIn } from "./recorded_hosts.ts";
-import { recover } from "./recovery.ts";
+import { FROM_DURABLE_DISK, recover } from "./recovery.ts";
 import { eventsOfTimeline } from "./run_events.ts";
 
 /** The default limit on steps after a fork. */
@@ -18,7 +22,7 @@ export const DEFAULT_MAX_STEPS = 100_000;
 
 /** A message in flight that was not sent in the recording. */
 interface Envelope {
-  readonly message: Message;
+  readonly message: PeerMessage;
   readonly to: NodeId;
   /** The recorded step before which the message arrives. */
   readonly due: number;
@@ -35,8 +39,11 @@ export class ForkSimulation {
   readonly #vanished: number[] = [];
   readonly #diverged = new Map<NodeId, number>();
   readonly #origins: ReadonlyMap<number, Origin>;
+  /** Null unless the log states its disruptions. */
+  readonly #stated: ForkedDisruptions | null;
   #envelopes: Envelope[] = [];
   #now: number;
+  #restarts = 0;
 
   /** Starts from the states after step `at`. */
   constructor(
@@ -49,13 +56,15 @@ export class ForkSimulation {
     this.#now = at;
     this.#limit = maxSteps;
     this.#fates = new RecordedNetwork(timeline, at);
-    this.#origins = originsIn(timeline);
+    this.#stated = timeline.disruptions === undefined ? null : new ForkedDisruptions(timeline, at);
+    this.#origins = this.#stated === null ? originsIn(timeline) : new Map();
     for (const node of timeline.state(0).values()) this.#machines.set(node.id, new ForkedNode(node, step));
     // A later restart depends on the snapshots and configurations from before the fork.
     for (const event of eventsOfTimeline(timeline, at)) {
       if (event.type === "step") this.#machines.get(event.after.id)?.follow(event);
       else if ("state" in event) this.#machines.get(event.state.id)?.begin(event.state);
     }
+    for (const [id, state] of restartedStates(timeline, at)) this.#machines.get(id)?.begin(state);
   }
 
   /** Whether the step limit is reached. */
@@ -69,14 +78,19 @@ export class ForkSimulation {
     this.#step(node, message, "changed", null);
   }
 
-  /** Delivers the messages that are due before recorded step `number`. */
+  /** Repeats the disruptions, and delivers the messages, that are due before recorded step `number`. */
   advance(number: number): void {
+    for (let next; (next = this.#stated?.takeBefore(number)) !== undefined;) {
+      this.#disrupt(next.type === "restart" ? { ...next, state: this.#restartFromDisk(next.state) } : next);
+    }
     for (;;) {
       const due = this.#envelopes.filter((envelope) => envelope.due <= number).sort((a, b) => a.due - b.due)[0];
       if (due === undefined || this.over) break;
       this.#envelopes = this.#envelopes.filter((envelope) => envelope !== due);
       this.#now = Math.max(this.#now, due.due - 1);
-      if (this.#isDown(due.to, number)) continue;
+      const reason = this.#stated?.whyLost(due.message.from, due.to);
+      if (reason) this.#disrupt({ type: "loss", reason, message: due.message });
+      if (reason || (this.#stated === null && this.#isDown(due.to, number))) continue;
       this.#diverge(due.to, this.#now);
       this.#step(due.to, due.message, "new", null);
     }
@@ -101,6 +115,7 @@ export class ForkSimulation {
   /** Omits a recorded step. */
   vanish(step: TimelineStep): void {
     this.#repeatState(step);
+    if (isFromPeer(step.message)) this.#disrupt({ type: "loss", reason: "dropped", message: step.message });
     this.#omit(step);
   }
 
@@ -109,8 +124,9 @@ export class ForkSimulation {
     this.#diverge(node, number - 1, number);
   }
 
-  /** Delivers messages until none are in flight. */
+  /** Repeats the last disruptions, and delivers messages until none are in flight. */
   settle(): void {
+    if (this.#stated !== null && !this.over) this.advance(this.#timeline.length + 1);
     while (this.#envelopes.length > 0 && !this.over) {
       this.advance(Math.min(...this.#envelopes.map(({ due }) => due)));
     }
@@ -118,7 +134,34 @@ export class ForkSimulation {
 
   outcome(): ForkedTimeline {
     const nodes = new Map([...this.#machines].map(([id, { node }]) => [id, node]));
-    return { at: this.#at, steps: this.#steps, vanished: this.#vanished, diverged: this.#diverged, nodes };
+    return {
+      at: this.#at,
+      steps: this.#steps,
+      vanished: this.#vanished,
+      diverged: this.#diverged,
+      nodes,
+      disruptions: this.#stated?.happened,
+    };
+  }
+
+  #disrupt(disruption: Disruption): void {
+    this.#stated?.add(disruption, this.#at + this.#steps.length - this.#restarts);
+  }
+
+  /** A test cluster's disk and state machine lose nothing in a crash. Returns the state in which the node starts. */
+  #restartFromDisk(recorded: Node): Node {
+    const machine = this.#machines.get(recorded.id);
+    if (machine === undefined) return recorded;
+    const lossless = { ...FROM_DURABLE_DISK, unwritten: 0 };
+    this.#restart(machine, this.#diverged.has(recorded.id) ? recover(machine.crash, lossless, recorded) : recorded);
+    return machine.node;
+  }
+
+  #restart(machine: ForkedNode, after: Node): void {
+    const before = machine.node;
+    machine.begin(after);
+    this.#restarts++;
+    this.#steps.push({ node: after.id, origin: "restart", recorded: null, message: null, before, after, outbox: [] });
   }
 
   #step(id: NodeId, message: Message, origin: ForkedOrigin, recorded: number | null): void {
@@ -174,22 +217,13 @@ export class ForkSimulation {
   #repeatState({ node, number }: TimelineStep): void {
     const [origin, machine] = [this.#origins.get(number), this.#machines.get(node)];
     if (origin === undefined || machine === undefined) return;
-    const [{ recovery }, before, recorded] = [origin, machine.node, this.#timeline.before(number)];
+    const [{ recovery }, recorded] = [origin, this.#timeline.before(number)];
     const hasDiverged = this.#diverged.has(node);
     if (recovery === undefined) {
       if (!hasDiverged) machine.begin(recorded);
       return;
     }
-    machine.begin(hasDiverged ? recover(machine.crash, recovery, recorded) : recorded);
-    this.#steps.push({
-      node,
-      origin: "restart",
-      recorded: null,
-      message: null,
-      before,
-      after: machine.node,
-      outbox: [],
-    });
+    this.#restart(machine, hasDiverged ? recover(machine.crash, recovery, recorded) : recorded);
     if (hasDiverged) this.#finish(machine);
   }
 
@@ -285,7 +319,9 @@ class RecordedNetwork {
     for (const { duplicates, fate, isSuperseded, message, received, to } of deliveries) {
       if (!isFromPeer(message) || (fate === "unknown" && !isSuperseded)) continue;
       const sent: RecordedSend = { at: number, received: received === null ? [] : [received, ...duplicates] };
-      if (!isSuperseded) pushTo(this.#sendsByLink, `${node} ${to}`, sent);
+      // If the log states its disruptions, they decide which new messages are lost.
+      const isModel = !isSuperseded && (received !== null || this.#timeline.disruptions === undefined);
+      if (isModel) pushTo(this.#sendsByLink, `${node} ${to}`, sent);
       if (number > this.#at) pushTo(this.#expected, `${node} ${messageKey(message)}`, sent);
     }
   }

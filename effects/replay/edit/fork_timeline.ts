@@ -6,21 +6,29 @@
 // - A new message has the delay or loss of the nearest recorded message on the same link.
 // - Nodes keep running after their recording ends. Those without a recording send what they sent before.
 // - A recorded restart recovers from the forked disk, without what the recorded one had lost (`recovery.ts`).
+// - If the log states its stops and partitions, they happen again, and only they lose a new message.
 import type { Message } from "../../../core/message.ts";
-import { EditError } from "./fork.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
+import { stoppedBy } from "../common/disruption.ts";
+import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
+import { EDIT_OPTIONS, EditError } from "./fork.ts";
 import { ForkSimulation } from "./fork_simulation.ts";
 import type { ForkedTimeline, ForkTimelineOptions, TimelineEdits } from "./forked.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 export * from "./forked.ts";
 
+const FORK_OPTIONS: OptionTable<ForkTimelineOptions> = { step: FUNCTION, maxSteps: NON_NEGATIVE };
+
 /** Simulates the cluster of `timeline` with `edits` applied. Throws {@linkcode EditError}. */
 export function forkTimeline(
   timeline: Timeline,
   edits: TimelineEdits,
-  options: ForkTimelineOptions = {},
+  given: ForkTimelineOptions = {},
 ): ForkedTimeline {
-  checkEdits(timeline, edits);
+  const options = decodeOrThrow(given, FORK_OPTIONS);
+  checkEdits(timeline, decodeOrThrow(edits, EDIT_OPTIONS));
   const { at, drop = [], edit = new Map<number, Message>(), insert = [] } = edits;
   const future = new ForkSimulation(timeline, at, options);
   for (const { node, message } of insert) future.insert(node, message);
@@ -51,6 +59,9 @@ function checkEdits(
   for (const { node } of insert) {
     if (!nodes.includes(node)) {
       throw new EditError(`No message can be inserted for node ${node}: its recording is missing.`);
+    }
+    if (stoppedBy(disruptionsUpTo(timeline, at)).has(node)) {
+      throw new EditError(`No message can be inserted for node ${node}: it is stopped at step ${at}.`);
     }
   }
 }

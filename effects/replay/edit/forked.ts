@@ -3,6 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
+import type { TimedDisruption } from "../common/disruption.ts";
 import type { Reducer } from "../recording/run.ts";
 
 /** Changes to a cluster's inputs. */
@@ -51,6 +52,8 @@ export interface ForkedTimeline {
   readonly vanished: readonly number[];
   /** For each node whose inputs differ from the recording, the position in `steps` of its first difference. */
   readonly diverged: ReadonlyMap<NodeId, number>;
+  /** Those of the whole forked run, if the timeline has them. Their step numbers do not count restarts. */
+  readonly disruptions?: readonly TimedDisruption[] | undefined;
   /** The states at the end. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }

@@ -9,6 +9,8 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
 import { isInstance } from "../../base/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
 import { differencesOf } from "../common/difference.ts";
@@ -74,6 +76,13 @@ export interface ShrinkOptions extends MinimizeOptions {
   readonly simplify?: boolean;
 }
 
+const SHRINK_OPTIONS: OptionTable<ShrinkOptions> = {
+  step: FUNCTION,
+  simplify: BOOLEAN,
+  tries: NON_NEGATIVE,
+  tried: FUNCTION,
+};
+
 /** The first violation of `property` in `script`; null if there is none. */
 export function objectionTo(script: Script, property: AnyProperty, reducer: Reducer = coreStep): Objection | null {
   const watcher = new PropertyRunner(script.nodes, property());
@@ -105,10 +114,10 @@ export function firstViolatedOf(script: Script, property: AnyProperty, reducer: 
 
 /** The smallest part of `script` that violates `property`, with the simplest values; null if `script` itself does not. */
 export function shrink(script: Script, property: AnyProperty, options: ShrinkOptions = {}): Shrunken | null {
-  const { step = coreStep, simplify = true } = options;
+  const { step = coreStep, simplify = true, ...limits } = decodeOrThrow(options, SHRINK_OPTIONS);
   const first = objectionTo(script, property, step);
   if (first === null) return null;
-  const tries = new Tries(options);
+  const tries = new Tries(limits);
   let objection = first;
   const attempt = (candidate: Script): Script | null => {
     const found = objectionTo(candidate, property, step);

@@ -14,7 +14,7 @@ import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts"
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 import { findOverwrittenEntries } from "../timeline/index/commits.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
-import { runsOfNode } from "../timeline/index/runs.ts";
+import { laterRun, runsOfNode } from "../timeline/index/runs.ts";
 import { ignoredIn, objectionsIn, rejectionsIn, sentIn, type StepRange, stepsWhere } from "../timeline/index/steps.ts";
 import { describeAbsence } from "./describe_delivery.ts";
 import { formatStepTime } from "./format_time.ts";
@@ -131,18 +131,27 @@ function narrateLargestGroups(
 }
 
 function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
-  const isBreak = ({ end, leftOut }: TimelineRun): boolean => end === "gap" && leftOut === 0;
+  const isBreak = (run: TimelineRun): boolean =>
+    run.end === "gap" && run.leftOut === 0 && !laterRun({ runs }, run)?.followsMissing;
   const broken = groupBy(runs.filter(isBreak), ({ node }) => node);
   for (const [node, parts] of broken) {
     const steps = parts.map(({ last }) => last);
     const text = `After ${formatSteps(steps)}, node ${node} continues in a state that its logged steps do not explain.`;
     narrator.say(0, text, steps);
   }
-  for (const { before, end, last, leftOut, node, run } of runs.filter(({ node }) => !broken.has(node))) {
+  for (
+    const { before, end, first, followsMissing, isOutlived, last, leftOut, node, run } of runs.filter(({ node }) =>
+      !broken.has(node)
+    )
+  ) {
     // A message log shows only that at least one step is missing.
     const start = before === 1 ? "while the node is already running" : `after its step ${before}`;
     if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins ${start}.`);
-    if (end === "gap") {
+    if (followsMissing && runs.some((other) => other.node === node && other.first < first)) {
+      narrator.say(0, `Files of the recording of node ${node} are missing before step ${first}.`, [first]);
+    }
+    if (isOutlived) narrator.say(0, `Node ${node} ran again after step ${last}, but its recording ends there.`, [last]);
+    if (end === "gap" && leftOut > 0) {
       narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);
     }
   }

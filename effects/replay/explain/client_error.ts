@@ -4,7 +4,7 @@ import { clueIn } from "../../runtime/findings/clue.ts";
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
+import { describeEntry, type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
 import { indexHistory } from "../timeline/index/entry_history.ts";
 import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
@@ -52,7 +52,7 @@ export function explainClientError(
   if (index !== null && knowsIndex(timeline, index)) {
     const writes = writesAt(timeline, index, options);
     const story = writes.length === 0
-      ? explainIndex(timeline, index, options)
+      ? explainIndex(timeline, index, onlyDescriber(options))
       : explainKey(timeline, { leftOut: 0, writes }, options);
     return explanation([`index ${index}`, ...found], story);
   }

@@ -6,7 +6,7 @@ import type { Narrator } from "../common/sentence.ts";
 import { capital } from "../../base/words.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";
 import type { Submission } from "../timeline/index/requests.ts";
-import { laterRun, latestRun } from "../timeline/index/runs.ts";
+import { isStopLogged, laterRun, latestRun } from "../timeline/index/runs.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
@@ -22,6 +22,7 @@ export function whyNotReceived(
   if (isSuperseded) return "its host may have omitted it, because the next append followed at once";
   if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";
+  if (timeline.disruptions !== undefined) return "it was still in flight at the end";
   return timeline.nodes.includes(to) ? `${recording} does not cover that time` : `${recording} is missing`;
 }
 
@@ -80,13 +81,13 @@ export function narrateLost(
  * in discovery, so only a node that comes back with its data is known to have been down.
  */
 export function describeAbsence(
-  { runs }: Pick<Timeline, "runs">,
+  { disruptions, runs }: Pick<Timeline, "disruptions" | "runs">,
   node: NodeId,
   step: number,
   verb: "was" | "were" = "was",
 ): string {
   const next = laterRun({ runs }, { node, last: step });
-  if (next !== undefined && !beginsEmpty(next)) return `${verb} down`;
+  if (disruptions !== undefined || (next !== undefined && !beginsEmpty(next))) return `${verb} down`;
   return latestRun({ runs }, node, step) === undefined ? "had not joined yet" : "had stopped";
 }
 
@@ -95,15 +96,17 @@ export function describeAbsence(
  * distinguished from the end of the recording.
  */
 export function describeRunEnd(
-  { runs }: Pick<Timeline, "runs">,
+  { disruptions, runs }: Pick<Timeline, "disruptions" | "runs">,
   { end, last, leftOut, node, why }: TimelineRun,
   at = "",
 ): string {
+  const next = laterRun({ runs }, { last, node });
+  if (end === "gap" && next?.followsMissing) return `lacks files of its recording${at}`;
   if (end === "gap" && leftOut === 0) return `has a gap in its log${at}`;
   if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
-  const next = laterRun({ runs }, { last, node });
-  const again = next === undefined ? "" : `; it restarted in step ${next.first}`;
+  const again = next === undefined || next.followsMissing ? "" : `; it restarted in step ${next.first}`;
   if (why !== undefined) return `stopped with an error${at} (${why.replace(/\.$/, "")})${again}`;
   if (end === "closed") return `shut down gracefully${at}${again}`;
-  return next === undefined ? `stopped abruptly${at}: it crashed, or its recording ends` : `crashed${at}${again}`;
+  const isKnown = next !== undefined || isStopLogged({ disruptions }, { last, node });
+  return isKnown ? `crashed${at}${again}` : `stopped abruptly${at}: it crashed, or its recording ends`;
 }

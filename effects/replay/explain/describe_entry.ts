@@ -4,8 +4,11 @@ import { type Change, type ConfChange, leavesJoint } from "../../../core/conf_ch
 import { decodeConfChange } from "../../../core/conf_change_bytes.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Bytes, isConfChange, type Proposal } from "../../../core/entry.ts";
+import type { OptionTable } from "../../base/options/decode.ts";
+import { FUNCTION } from "../../base/options/types.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { many } from "../common/describe.ts";
+import { describeTextCommand } from "../common/quoted.ts";
 import { describeKvData } from "./kv_data.ts";
 import { listInWords } from "../../base/words.ts";
 
@@ -14,8 +17,15 @@ export type Describer = (data: Bytes) => string | null;
 
 /** How to describe entries. */
 export interface DescribeOptions {
-  /** Describes the application's commands. Default: recognizes RaftKV commands. */
+  /** Describes the application's commands. Default: recognizes RaftKV commands and text. */
   readonly describe?: Describer;
+}
+
+export const DESCRIBE_OPTIONS: OptionTable<DescribeOptions> = { describe: FUNCTION };
+
+/** Drops the fields of a subtype, which a public function would refuse. */
+export function onlyDescriber({ describe }: DescribeOptions): DescribeOptions {
+  return describe === undefined ? {} : { describe };
 }
 
 /**
@@ -24,7 +34,7 @@ export interface DescribeOptions {
  */
 export function describeEntry(
   entry: Proposal,
-  { describe = describeKvData }: DescribeOptions = {},
+  { describe = describeCommand }: DescribeOptions = {},
   configuration?: ConfigurationIds,
 ): string {
   const { data, type } = entry;
@@ -37,6 +47,11 @@ export function describeEntry(
   if (data.length === 0) return "an entry without data";
   const bytes = `a command of ${many(data.length, "byte")}`;
   return data instanceof LeftOut ? `${bytes} (payload not recorded)` : describe(data) ?? bytes;
+}
+
+/** Describes a command of RaftKV, or quotes one that is text. Returns null for any other. */
+export function describeCommand(data: Bytes): string | null {
+  return describeTextCommand(data) ?? describeKvData(data);
 }
 
 /** Describes a configuration change as a verb phrase: `adds node 4 as a learner`. */

@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { campaign } from "../../../core/campaign.ts";
+import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeObjection, many, whyIgnored } from "../common/describe.ts";
@@ -123,7 +124,9 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
       down,
     );
   }
-  if (ended !== null) {
+  if (unrecordedDuring(timeline, from, to).some((period) => period.node === leader)) {
+    narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording does not cover that time.`);
+  } else if (ended !== null) {
     const how = describeRunEnd(timeline, ended, ` after step ${ended.last}`);
     narrator.say(2, `Leader ${leader} ${how}.`, [ended.last]);
   } else if (!(timeAt(timeline, Math.max(from, 1)) < timeAt(timeline, to))) {

@@ -1,11 +1,12 @@
 // Explains the life of a log entry: proposal, replication, commit and apply.
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
 import { describeRejection, position } from "../common/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import { narrateAttempts } from "./attempts.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
-import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
+import { DESCRIBE_OPTIONS, describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "../timeline/index/entry_history.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { narrateReplication } from "./replication.ts";
@@ -15,7 +16,8 @@ import { describeRoute } from "./describe_delivery.ts";
 import { formatStepTime } from "./format_time.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
-export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {
+export function explainIndex(timeline: Timeline, index: number, given: DescribeOptions = {}): readonly Sentence[] {
+  const options = decodeOrThrow(given, DESCRIBE_OPTIONS);
   const history = indexHistory(timeline, index);
   const narrator = new Narrator();
   if (history.entries.length === 0) narrateMissingIndex(timeline, index, history, narrator);

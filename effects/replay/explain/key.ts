@@ -2,7 +2,7 @@
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many, position } from "../common/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import type { DescribeOptions } from "./describe_entry.ts";
+import { type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
@@ -43,7 +43,7 @@ export function explainKey(
     narrator.say(isOnly ? 1 : 0, describeFinding(finding));
   }
   if (isOnly && only.id !== null) {
-    const story = explainIndex(timeline, only.id.index, options);
+    const story = explainIndex(timeline, only.id.index, onlyDescriber(options));
     narrator.sentences.push(...story.map((one) => ({ ...one, depth: one.depth + 1 })));
   }
   if (leftOut > 0) {

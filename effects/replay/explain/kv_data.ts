@@ -7,10 +7,8 @@ import type { Pair } from "../../kv/store/pair.ts";
 import { kvCommandCodec } from "../../kv/machine/command_codec.ts";
 import { decodeEnvelope, type Envelope, MAX_ENTRY_KIND } from "../../runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
-import { many } from "../common/describe.ts";
+import { quoted } from "../common/quoted.ts";
 
-/** Keys and values are truncated to this length. */
-const MAX_SHOWN_BYTES = 32;
 /** The maximum number of keys shown per command. */
 const MAX_SHOWN_KEYS = 3;
 /** The length of the nonce in a request to open a session. */
@@ -78,33 +76,6 @@ export function commandIn(data: Bytes): Bytes | null {
 /** A short description of a RaftKV command. */
 export function describeKvCommand(command: KvCommand): string {
   return `${describeCommand(command)}${command.cf === "default" ? "" : ` in column family ${command.cf}`}`;
-}
-
-/** Quotes bytes for display, escaping unprintable characters and truncating long input. */
-export function quoted(bytes: Bytes): string {
-  const cut = bytes.length > MAX_SHOWN_BYTES;
-  const begin = bytes.subarray(0, MAX_SHOWN_BYTES);
-  // Streaming mode drops a character that the truncation split.
-  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(begin, { stream: cut });
-  const signs = text.includes("\u{fffd}") ? [...begin].map(escapeByte) : [...text].map(escapeCharacter);
-  return `"${signs.join("")}${cut ? "…" : ""}"${cut ? ` (${many(bytes.length, "byte")})` : ""}`;
-}
-
-function escapeByte(byte: number): string {
-  return byte < 0x80 ? escapeCharacter(String.fromCharCode(byte)) : hexadecimal(byte);
-}
-
-/** Escapes invisible characters, and those that affect how their neighbours render. */
-function escapeCharacter(sign: string): string {
-  if (sign === '"' || sign === "\\") return `\\${sign}`;
-  if (sign === " " || !/[\p{C}\p{Z}]/u.test(sign)) return sign;
-  if (sign === "\n") return "\\n";
-  const code = sign.codePointAt(0) ?? 0;
-  return code < 0x80 ? hexadecimal(code) : `\\u{${code.toString(16)}}`;
-}
-
-function hexadecimal(byte: number): string {
-  return `\\x${byte.toString(16).padStart(2, "0")}`;
 }
 
 /** Decodes a session envelope. Returns null for values that a node never produces. */

@@ -14,7 +14,8 @@ import { isTimerExpired, narrateElectionTimeout, whyNoCampaign } from "./electio
 import { type Campaign, type CampaignOutcome, campaignsOf, type VoteRound } from "../timeline/index/elections.ts";
 import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
 import { type Leadership, leadersOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
-import { hasStopped } from "../timeline/index/runs.ts";
+import { hasStopped, latestRun } from "../timeline/index/runs.ts";
+import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import { neverArrived } from "../timeline/index/steps.ts";
 import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";
 import { describeMove } from "../../runtime/findings/move_reasons.ts";
@@ -277,7 +278,7 @@ function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrato
       narrator.say(2, `It asks ${many(omitted.length, "more time")} (use --term ${campaign.term} for details).`);
     }
     if (i > 0) narrator.say(2, `It asks again in step ${step}${formatStepTime(timeline, step)}.`, [step]);
-    narrateVotes(timeline, { answers, preVote: campaign.preVote, step }, narrator);
+    narrateVotes(timeline, { answers, preVote: campaign.preVote, step }, narrator, isShort);
     if (same.length === 0) continue;
     const steps = same.map(({ step }) => step);
     narrator.say(2, `It asks ${many(same.length, "more time")} with the same result (${formatSteps(steps)}).`, steps);
@@ -302,6 +303,7 @@ function narrateVotes(
   timeline: Timeline,
   { answers, preVote, step }: Pick<Campaign, "answers" | "preVote" | "step">,
   narrator: Narrator,
+  isShort: boolean,
 ): void {
   const votes = preVote ? ["would vote", "would vote"] : ["votes", "vote"];
   const heard = answers.filter(({ granted, heard }) => granted === true && heard !== null);
@@ -315,6 +317,9 @@ function narrateVotes(
       }).`,
       steps,
     );
+    for (const { request: { received, to }, why } of isShort ? [] : heard) {
+      if (received !== null) narrator.say(3, `Node ${to} agrees in step ${received}: ${why}.`, [received]);
+    }
   }
   narrateUnreachedVoters(timeline, { answers, step }, narrator);
   for (const { granted, heard, request: { fate, ignored, received: asked, to: voter }, response, why } of answers) {
@@ -384,13 +389,27 @@ function narrateCampaignOutcome(timeline: Timeline, node: NodeId, end: CampaignO
 
 function narrateLeadership(timeline: Timeline, leadership: Leadership, narrator: Narrator): void {
   const { from, node, run, term, until } = leadership;
-  if (from === null) narrator.say(1, `Node ${node} led term ${term} when the recordings begin.`);
-  else {
+  if (from === null) {
+    const when = run.first === 1
+      ? "the recordings begin"
+      : `its recording ${latestRun(timeline, node, run.first - 1) ? "resumes" : "begins"}`;
+    narrator.say(1, `Node ${node} led term ${term} when ${when}.`);
+  } else {
     narrator.say(1, `Node ${node} leads term ${term} from step ${from} on${formatStepTime(timeline, from)}.`, [from]);
     narrateLeaderlessTime(timeline, leadership, from, narrator);
   }
   if (until === null) return narrator.say(1, "It still leads at the end.");
   const { reason, step } = until;
+  if (
+    reason === null && run.end !== "closed" &&
+    unrecordedDuring(timeline, step, step + 1).some((period) => period.node === node)
+  ) {
+    return narrator.say(
+      1,
+      `It still leads in step ${step}${formatStepTime(timeline, step)}, where its recording breaks off.`,
+      [step],
+    );
+  }
   const how = reason === null ? `it ${describeRunEnd(timeline, run)}` : describeReason(reason);
   narrator.say(1, `It leads until step ${step}${formatStepTime(timeline, step)}: ${how}.`, [step]);
 }
@@ -410,6 +429,7 @@ function narrateLeaderlessTime(
   if ((!isComplete || inferred.length > 0) && leadership.term > last.term + 1) return;
   if (last.until !== null && last.until.step < from) {
     const { step } = last.until;
+    if (unrecordedDuring(timeline, step, from).some(({ mayHaveLed }) => mayHaveLed)) return;
     return narrator.say(
       2,
       `There had been no leader since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
@@ -418,6 +438,7 @@ function narrateLeaderlessTime(
       [step],
     );
   }
+  if (unrecordedDuring(timeline, from, from).some(({ node }) => node === last.node)) return;
   const heard = last.until === null ? "and still does so at the end" : `and did so until step ${last.until.step}`;
   narrator.say(2, `Node ${last.node} believed that it still led term ${last.term}, ${heard}.`, [
     last.until?.step ?? null,

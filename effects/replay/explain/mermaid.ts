@@ -2,6 +2,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Effect } from "../../../core/outbox.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { NON_NEGATIVE } from "../../base/options/types.ts";
 import { isFromPeer } from "../common/message_origin.ts";
 import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeMessage, describeObjection, describeRoleChange, detailsOf } from "../common/describe.ts";
@@ -14,9 +16,11 @@ export interface DiagramRange {
   readonly to?: number;
 }
 
+const RANGE_OPTIONS: OptionTable<DiagramRange> = { from: NON_NEGATIVE, to: NON_NEGATIVE };
+
 /** Returns the lines of a Mermaid sequence diagram of the steps in `range`. */
 export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): readonly string[] {
-  const { from = 1, to = timeline.length } = range;
+  const { from = 1, to = timeline.length } = decodeOrThrow(range, RANGE_OPTIONS);
   const unrecorded = new Set<NodeId>();
   const lines: string[] = [];
   for (let number = from; number <= Math.min(to, timeline.length); number++) {

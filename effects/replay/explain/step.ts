@@ -11,7 +11,6 @@ import {
   describeConfiguration,
   describeEffect,
   describeMessage,
-  describeNoVote,
   describeObjection,
   describeReason,
   describeRejection,
@@ -19,8 +18,8 @@ import {
   many,
   position,
   roleInWords,
-  whyVoteIgnored,
 } from "../common/describe.ts";
+import { describeVote, isVoteRequest } from "../common/describe_vote.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 import {
   describeRoute,
@@ -29,12 +28,13 @@ import {
   narrateSubmitter,
   whyNotReceived,
 } from "./describe_delivery.ts";
-import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
+import { DESCRIBE_OPTIONS, describeEntry, type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
 import { Narrator, type Sentence } from "../common/sentence.ts";
 import { formatStepTime } from "./format_time.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
 import { narrateAttempts } from "./attempts.ts";
 import { narrateOutcome } from "./entry.ts";
 import { indexHistory } from "../timeline/index/entry_history.ts";
@@ -42,7 +42,8 @@ import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timel
 import { type SentDelivery, sentIn, stepsWhere, TICKETED_TYPES } from "../timeline/index/steps.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
-export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {
+export function explainStep(timeline: Timeline, number: number, given: DescribeOptions = {}): readonly Sentence[] {
+  const options = decodeOrThrow(given, DESCRIBE_OPTIONS);
   const narrator = new Narrator();
   const step = timeline.step(number);
   const [before, after] = [timeline.before(number), timeline.after(number)];
@@ -103,17 +104,14 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
     const turned = effect.from === effect.to ? `stays ${roleInWords(effect.to)}` : `becomes ${roleInWords(effect.to)}`;
     narrator.say(1, `It ${turned} in term ${effect.term}, because ${describeReason(effect.reason)}.`);
   }
-  const why = explainResponse(message, before, outbox.length === 0);
+  const why = isVoteRequest(message)
+    ? `It ${describeVote(before, message, outbox)}.`
+    : explainResponse(message, before, outbox.length === 0);
   if (why !== "") narrator.say(1, why);
   if (before === after && outbox.length === 0 && why === "") narrator.say(1, "The state is unchanged.");
 }
 
 function explainResponse(message: Message, before: Node, silent: boolean): string {
-  if (message.type === "RequestVote" || message.type === "RequestPreVote") {
-    if (silent) return `It ignores the request, because ${whyVoteIgnored(before, message)}.`;
-    const why = describeNoVote(before, message);
-    return why === null ? "It grants its vote." : `It refuses its vote, because ${why}.`;
-  }
   if (message.type === "TimeoutNow" && message.term === before.term && before.role === "follower") {
     const begun = campaign(before, "transfer");
     if (E.isLeft(begun)) return `It does not campaign now: ${describeObjection(begun.left)}.`;
@@ -217,7 +215,7 @@ export function explainTicket(
   steps: readonly number[],
   options: DescribeOptions = {},
 ): readonly Sentence[] {
-  if (steps.length === 1) return explainStep(timeline, steps[0], options);
+  if (steps.length === 1) return explainStep(timeline, steps[0], onlyDescriber(options));
   const title = `${many(steps.length, "request has", "requests have")} this ticket (use --step for details):`;
   return listSteps(timeline, title, steps, MAX_TICKET_STEPS);
 }

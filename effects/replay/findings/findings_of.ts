@@ -2,12 +2,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
-import type { TimedCause } from "../../runtime/diagnosis/evidence.ts";
-import { coveredMs, lengthOf } from "../../runtime/diagnosis/span.ts";
+import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
+import { coveredMs, enclosingSpan, groupNearby, lengthOf, subtract } from "../../runtime/diagnosis/span.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { countUpTo } from "../common/binary_search.ts";
-import { lastSignOfLife, SHUTDOWN_MS } from "../timeline/index/runs.ts";
+import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
+import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
@@ -34,21 +35,17 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   const cluster = indexCluster(timeline);
   const voters = votersOf(timeline);
   const isTimed = hasTicks(timeline) && cluster.span.to > cluster.span.from;
-  // A voter without a recording may have been the leader, and so may one that outlived its recording.
-  const isComplete =
-    [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
-      timeline.nodes.some((node) => node === id)
-    ) && ![...cluster.uptimes.values()].some((runs) => {
-      const { run, to } = runs[runs.length - 1];
-      return timeline.columns.at[lastSignOfLife(timeline, run) - 1] - to > cluster.timeoutMs && to < cluster.span.to;
-    });
+  // A voter without a recording may have been the leader.
+  const isComplete = [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
+    timeline.nodes.some((node) => node === id)
+  );
   const collectors = [
     ...[invalidInputs, fullDisks, logRepairs, transfers, linkFacts, slowSyncs],
     ...isTimed ? [hungSyncs, slowApplies, slowWrites, backlogs, lags, unrecordedSilences] : [],
     ...isTimed && isComplete ? [leaderlessFacts] : [],
   ];
   const collected = [processFacts, ...collectors].flatMap((collect) => [...collect(cluster)]);
-  const facts = withMembership(withBusyProcesses(withoutLostLines(collected, cluster), cluster), cluster);
+  const facts = withMembership(withBusyProcesses(withoutUnknownPeriods(collected, cluster), cluster), cluster);
   const votersAt = votersByTime(timeline);
   const findings = diagnose({
     ...cluster,
@@ -61,22 +58,23 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   return isTimed ? withDeploymentFindings(findings, cluster) : findings;
 }
 
-/** A leader whose lines are missing from a message log seems to do nothing, although it kept running. */
-function withoutLostLines(
+/** A leader seems to do nothing while it is not recorded, although it kept running. */
+function withoutUnknownPeriods(
   facts: readonly TimedCause[],
-  { span, timeline, uptimes }: RecordedCluster,
+  { leaderAt, span, timeline, timeoutMs, uptimes }: RecordedCluster,
 ): readonly TimedCause[] {
-  const unlogged = [...uptimes.values()].flatMap((runs) =>
-    runs.flatMap(({ from, run }, i) => {
-      if (run.before === 0 || run.place.unit !== "line") return [];
-      const hasLed = run.state.role === "leader" || (i > 0 && timeline.after(runs[i - 1].run.last).role === "leader");
-      return hasLed ? { from: runs[i - 1]?.to ?? span.from, to: from } : [];
-    })
-  );
-  return facts.filter((one) =>
-    (one.cause.type !== "NoLeader" && one.cause.type !== "WritesWaited") ||
-    2 * coveredMs(one, unlogged) <= lengthOf(one)
-  );
+  const periods = unrecordedPeriodsOf(timeline).filter(({ mayHaveLed }) => mayHaveLed);
+  const unknown = groupNearby(periods, 0).map(enclosingSpan);
+  return facts.flatMap((one) => {
+    const { cause, from, to } = one;
+    if (cause.type !== "NoLeader" && cause.type !== "WritesWaited") return [one];
+    if (coveredMs({ from, to: Math.min(to, span.to) }, unknown) === 0) return [one];
+    if (cause.type === "NoLeader") {
+      return subtract([one], unknown).filter((part) => lengthOf(part) >= timeoutMs).map((part) => fact(cause, part));
+    }
+    const isRecorded = uptimes.get(cause.node)?.some((run) => run.from <= from && Math.min(to, span.to) <= run.to);
+    return isRecorded && leaderAt(from) === cause.node && leaderAt(to) === cause.node ? [one] : [];
+  });
 }
 
 /** The next steps for the findings that are still ongoing when the recordings end. */

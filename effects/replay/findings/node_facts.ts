@@ -1,5 +1,6 @@
 // Extracts facts about processes and disks from recordings.
 import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
@@ -28,7 +29,7 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
     for (const [i, uptime] of runs.entries()) {
       const [{ from, run, stalls, to }, next] = [uptime, runs.at(i + 1)];
       for (const stall of [...stalls, ...lateTicks(timeline, uptime)]) {
-        if (overlaps(stall, span)) {
+        if (overlaps(stall, span) && stall.from >= firstTermAt(timeline, run)) {
           yield fact({ type: "StoodStill", node, leader: leaderAt(stall.from) === node }, stall);
         }
       }
@@ -38,7 +39,7 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
       if (hasWallClock && Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
         yield fact({ type: "ClockDiffers", node, byMs }, { from, to: next?.from ?? Infinity });
       }
-      if (run.end === "gap") continue;
+      if (run.end === "gap" || next?.run.followsMissing) continue;
 
       const downtime = { from: to, to: next?.from ?? Infinity };
       const leader = leaderAt(to) === node;
@@ -52,8 +53,8 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
       } else if (to < span.to && hasTicks(timeline)) {
         const heardAt = timeline.columns.at[lastSignOfLife(timeline, run) - 1];
         const outlivedRecording = heardAt - to > cluster.timeoutMs;
-        if (!outlivedRecording || span.to - heardAt >= SHUTDOWN_MS) {
-          const recordingEnd = run.end === "closed" ? "closed" : "cut";
+        if ((!outlivedRecording || span.to - heardAt >= SHUTDOWN_MS) && isMissed(cluster, node, heardAt)) {
+          const recordingEnd = run.end === "closed" && !run.isOutlived ? "closed" : "cut";
           yield fact({ type: "Down", node, leader, recordingEnd }, {
             from: outlivedRecording ? heardAt : to,
             to: Infinity,
@@ -74,6 +75,20 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
       yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
     }
   }
+}
+
+/** When a run first has a term. Until then, a founder that waits for the others gives its reducer no ticks. */
+function firstTermAt(timeline: Timeline, run: TimelineRun): number {
+  if (run.state.term > 0) return -Infinity;
+  const step = findStep(timeline, run, (step) => timeline.columns.term[step - 1] > 0);
+  return step === null ? Infinity : timeAt(timeline, step);
+}
+
+/** Whether a recorded node has expected to hear from `node` after a time. Followers send nothing to each other. */
+function isMissed({ leaderAt, steps, timeline, timeoutMs }: RecordedCluster, node: NodeId, since: number): boolean {
+  const { sent, to } = steps.messages;
+  return leaderAt(since) === node ||
+    sent.some((step, i) => to[i] === node && timeAt(timeline, step) > since + timeoutMs / 2);
 }
 
 /** The term of the last write in a run that was certainly durable, because a message that waited for it has arrived. */

@@ -3,8 +3,10 @@ import type { NodeId } from "../../../core/entry.ts";
 import { groupNearby, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { DEMOTION } from "../../runtime/findings/move_reasons.ts";
 import { forEachSent } from "../common/message_origin.ts";
-import { leaderAt, type LeaderChange, leadersOf } from "../timeline/index/leaders.ts";
+import { leaderAt, type LeaderChange, leadersOf, roleChangesOf } from "../timeline/index/leaders.ts";
 import { SHUTDOWN_MS, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
+import { timeAt } from "../timeline/index/steps.ts";
+import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
 import type { Timeline, TimelineEvidence } from "../timeline/timeline.ts";
 import { unappliedKibOf } from "../timeline/track.ts";
 
@@ -34,9 +36,10 @@ export function indexCluster(timeline: Timeline): RecordedCluster {
     to: groupNearby(ends, SHUTDOWN_MS).at(-1)?.[0].to ?? NaN,
   };
   const timeoutMs = Math.max(1, maxOf(all, ({ run, tickMs }) => (tickMs || 1) * run.state.options.electionTick));
-  const elections = leaders.filter((leader) => leader.before !== null && leader.at <= span.to).map((one) =>
-    withRemoval(timeline, one)
-  );
+  const crashPrecisionMs = 2 * Math.max(1, maxOf(all, ({ tickMs }) => tickMs || 1));
+  const elections = leaders
+    .filter((one) => one.before !== null && one.at <= span.to && isDated(timeline, one, crashPrecisionMs))
+    .map((one) => withRemoval(timeline, one));
   return {
     timeline,
     steps: evidenceIn(timeline),
@@ -44,9 +47,18 @@ export function indexCluster(timeline: Timeline): RecordedCluster {
     elections,
     leaderAt: (time) => leaderAt(timeline, time),
     timeoutMs,
-    crashPrecisionMs: 2 * Math.max(1, maxOf(all, ({ tickMs }) => tickMs || 1)),
+    crashPrecisionMs,
     span,
   };
+}
+
+/** A node may learn of a leader long after the election. If the winner is unrecorded, only its campaign gives the time. */
+function isDated(timeline: Timeline, { at, node, term }: LeaderChange, precisionMs: number): boolean {
+  if (!unrecordedPeriodsOf(timeline).some((one) => one.node === node && one.from < at && at <= one.to)) return true;
+  return roleChangesOf(timeline).some(({ reason, step, term: entered }) =>
+    entered === term && reason?.type === "HigherTerm" && reason.message === "RequestVote" && reason.from === node &&
+    Math.abs(at - timeAt(timeline, step)) <= precisionMs
+  );
 }
 
 /** A host without transfers records no reason for replacing a leader that is no longer a voter. Its last state shows it. */

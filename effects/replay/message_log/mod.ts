@@ -33,9 +33,4 @@ export type { LogReport, LogViolation, VerdictCause } from "./report/report.ts";
 export { checkMachine } from "./check_machine.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";
-export {
-  type NumberedLogOptions,
-  type RecordedLog,
-  recordLog,
-  type RecordLogOptions,
-} from "./formats/native/record_log.ts";
+export { type RecordedLog, recordLog, type RecordLogOptions } from "./formats/native/record_log.ts";

@@ -9,6 +9,7 @@ import type { LogLines, LogStory } from "./check/checked_log.ts";
 import type { ReplayHooks } from "./check/group_options.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import type { Note } from "./events/notes.ts";
+import { LogReader } from "./formats/native/log_reader.ts";
 import type { Node } from "./formats/native/node.ts";
 import type { LoggedTest } from "./formats/test_output/test_reader.ts";
 import type { Passes, SavedLog } from "./lines/saved_log.ts";
@@ -48,7 +49,10 @@ export function* replayFiles(
   { isApart, remarks }: ReplayOptions,
 ): Passes<ReplayedLog> {
   const { files, isJoined, isRenumbered, losses, places, reading } = prepared;
-  const lines = { locate: places.locate, describeLine: places.describeLine, isJoined, isRenumbered };
+  const [{ reader }] = files;
+  // Their lines say nothing about the order of a merged run.
+  const disruptions = reader instanceof LogReader && !isRenumbered ? reader.disruptions ?? undefined : undefined;
+  const lines = { locate: places.locate, describeLine: places.describeLine, isJoined, isRenumbered, disruptions };
   const hooks = hooksFor(lines);
   // The prepared log has every event that the check needs, so the others can be freed.
   for (const file of files) file.events = LazyList.of([]);

@@ -189,7 +189,9 @@ function* checkOnTrial(
 }
 
 export function requireMessages(replayed: ReplayedLog): ReplayedLog {
-  const { report: { file, isIllustration, messages, tests, violations }, story: { groups } } = replayed;
+  const { report: { file, isIllustration, messages, tests, violations }, story: { disruptions, groups } } = replayed;
+  // A test cluster can be saved before its first step.
+  if (disruptions !== undefined) return replayed;
   const hasFailure = tests.some(({ assertions }) => assertions.length > 0);
   if (messages + violations.length > 0 || hasFailure || (isIllustration && groups.length > 0)) return replayed;
   // A log of nothing but swapped statements needs their note, not a list of formats.

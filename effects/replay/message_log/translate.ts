@@ -154,7 +154,10 @@ export async function translateLogs(
     const { firstTime } = moments;
     const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
     // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
-    const listed = active.length === 0 && report.isIllustration ? [...nodes] : active;
+    // The log of a whole run has every node, even one that has taken no step.
+    const listed = story.disruptions !== undefined || (active.length === 0 && report.isIllustration)
+      ? [...nodes]
+      : active;
     if (listed.length === 0 && report.isIllustration) {
       throw new BadInput(
         [`${file}: no messages to explain${test === undefined ? "" : ` in ${test}`}.`, ...report.notes].join(" "),

@@ -4,7 +4,9 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { stat } from "node:fs/promises";
+import * as O from "fp-ts/lib/Option.js";
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { codeOf, describeFileError } from "../../base/input/file_error.ts";
@@ -205,10 +207,28 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
     const places = formatSuggestions(clusters.map(({ folder }) => folder));
     return `${folder}: this directory contains recordings of several clusters. Name one: ${places}.`;
   }
+  const data = await dataDirectoryIn(folder);
+  if (data !== null) {
+    return `${data}: this is a node's data directory, which holds its Raft log and no recording. To run your state ` +
+      "machine on that log, pass the directory to readHistory, and the result to checkMachine. To record a node, pass " +
+      "a fileRecorder to startNode, or use serve --record <folder>.";
+  }
   return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
     "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
     "(in <data>/<node>/recording, unless --no-view is given). " +
     `No log file in it has Raft messages either, down to ${MAX_LOG_DEPTH} levels of subdirectories.`;
+}
+
+/** The directory of a node's storage that is `folder`, or is up to `depth` levels below it. */
+async function dataDirectoryIn(folder: string, depth: number = 2): Promise<string | null> {
+  const { fileStorage } = await import("../../runtime/storage/file_storage.ts");
+  if (O.isSome(fileStorage(folder).peekIdentity?.() ?? O.none)) return folder;
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
+  for (const { name } of depth === 0 ? [] : entries.filter((entry) => entry.isDirectory())) {
+    const found = await dataDirectoryIn(join(folder, name), depth - 1);
+    if (found !== null) return found;
+  }
+  return null;
 }
 
 /** Finds directories with recordings near a path that does not exist. */

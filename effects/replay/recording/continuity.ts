@@ -1,4 +1,5 @@
-// Checks that no record of a recording is missing, duplicated or out of order.
+// Checks that no record of a recording is missing, duplicated or out of order. Whole segments may be missing, because
+// each one begins with a keyframe.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";
 import {
@@ -48,7 +49,18 @@ export class Continuity {
 
   /** Whether `segment` continues the current run. */
   continuesRun(segment: SegmentRecord): boolean {
-    return this.#segment !== null && !this.#ended && this.#segment.run === segment.run;
+    return this.#segment !== null && !this.#ended && this.#segment.run === segment.run &&
+      this.#missingBefore(segment) === 0;
+  }
+
+  /** Adds to the next segment how many are missing before it, if any are. */
+  withMissing(segment: SegmentRecord): SegmentRecord {
+    const missing = this.#missingBefore(segment);
+    return missing > 0 ? { ...segment, missing } : segment;
+  }
+
+  #missingBefore({ sequence }: SegmentRecord): number {
+    return this.#segment === null ? 0 : Math.max(0, sequence - this.#segment.sequence - 1);
   }
 
   /** Skips an empty segment. */
@@ -87,8 +99,8 @@ export class Continuity {
     const last = this.#segment;
     if (last !== null) {
       const { sequence } = segment;
-      if (sequence !== last.sequence + 1) {
-        throw new RecordingError(place, `segment ${last.sequence + 1} is missing: this is segment ${sequence}`);
+      if (sequence <= last.sequence) {
+        throw new RecordingError(place, `the segments are out of order: this is ${sequence}, after ${last.sequence}`);
       }
       if (segment.node !== last.node) {
         throw new RecordingError(
@@ -106,8 +118,8 @@ export class Continuity {
         throw new RecordingError(place, "the payload mode changes within the run");
       }
     } else {
-      // Only the first run may lack its beginning, because the oldest segments are pruned.
-      if (last !== null && (segment.run !== segment.sequence || segment.before !== 0)) {
+      const followsPrevious = last !== null && this.#missingBefore(segment) === 0;
+      if (followsPrevious && (segment.run !== segment.sequence || segment.before !== 0)) {
         throw new RecordingError(place, `the beginning of the run is missing: it began with segment ${segment.run}`);
       }
       this.#steps = segment.before;

@@ -16,7 +16,7 @@ export class LineWriter {
   *record(record: RecordingRecord): Generator<string> {
     switch (record.type) {
       case "Segment": {
-        const { type: _, ...segment } = record;
+        const { type: _, missing: _missing, ...segment } = record;
         return yield this.#sealed(LINE_CODECS.segment.encode({ segment }));
       }
       case "Keyframe": {

@@ -68,6 +68,8 @@ class FileRecorder implements Recorder {
   #began = 0;
   /** The wall-clock start time of the run. */
   #date: string | undefined;
+  /** When the segment was created, until its first frame has stated that. This dates the run if older files are deleted. */
+  #segmentMs = Infinity;
   #run = 0;
   /** The number of steps taken in this run. */
   #steps = 0;
@@ -198,7 +200,8 @@ class FileRecorder implements Recorder {
   }
 
   #openFrame(ms: number): void {
-    this.#frame.open(this.#steps - 1, ms);
+    this.#frame.open(this.#steps - 1, Math.min(ms, this.#segmentMs));
+    this.#segmentMs = Infinity;
     this.#flushAfter(this.#settings.flushMs);
   }
 
@@ -277,6 +280,7 @@ class FileRecorder implements Recorder {
     const { cluster, payloads, wall } = this.#settings;
     const found = this.#run === 0 ? O.toUndefined(this.#files.found()) : undefined;
     const began = this.#run === 0 ? this.#date : wall?.();
+    this.#segmentMs = this.#run === 0 ? Infinity : Math.round(this.#settings.clock.now() - this.#began);
     const sequence = this.#files.begin();
     if (this.#run === 0) this.#run = sequence;
     writeFormat(this.#out, "recording");

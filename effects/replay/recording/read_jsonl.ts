@@ -15,6 +15,7 @@ import {
 } from "./json_record.ts";
 import type { JsonCodec } from "../../json/values.ts";
 import { isBlank } from "../../base/input/text_lines.ts";
+import { parseJson } from "../../base/parse_json.ts";
 import { FORMATS } from "../../wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
 
@@ -169,7 +170,8 @@ class RecordReader {
     this.#add({ type: "Steps", before: number - 1, ms, times, messages, checks, hashes }, records);
   }
 
-  #add(record: RecordingRecord, records: PlacedRecord[]): void {
+  #add(read: RecordingRecord, records: PlacedRecord[]): void {
+    const record = read.type === "Segment" ? this.#continuity.withMissing(read) : read;
     const placed: PlacedRecord = { record, place: this.#place };
     this.#continuity.check(placed);
     records.push(placed);
@@ -177,7 +179,7 @@ class RecordReader {
 
   #parse(text: string): unknown {
     try {
-      return JSON.parse(text);
+      return parseJson(text);
     } catch (error) {
       throw this.#failure(`invalid JSON (${isInstance(error, Error) ? error.message : error})`);
     }

@@ -70,7 +70,10 @@ class RecordReader {
 
   push(chunk: Bytes): readonly PlacedRecord[] {
     const records: PlacedRecord[] = [];
-    for (const placed of this.#decoder.push(chunk)) {
+    for (const decoded of this.#decoder.push(chunk)) {
+      const placed = decoded.record.type === "Segment"
+        ? { ...decoded, record: this.#continuity.withMissing(decoded.record) }
+        : decoded;
       const { record, place } = placed;
       if (record.type === "Segment") this.#beginSegment(record, place, records);
       if (record.type === "Steps") this.#holdsSteps = true;
@@ -112,7 +115,8 @@ class RecordReader {
     this.#begun = true;
     const whole = this.#verifyPreviousSize(segment);
     if (this.#continuity.continuesRun(segment)) this.#continueRun();
-    else this.#endRun(whole, records);
+    // If segments are missing, the previous run may have continued in them.
+    else if (segment.missing === undefined) this.#endRun(whole, records);
     this.#empty = [];
   }
 

@@ -37,6 +37,8 @@ export interface SegmentRecord {
   readonly began: Option<string>;
   /** The size in bytes of the previous segment at restart. Set only in a run's first segment, since format 1.1. */
   readonly found?: number | undefined;
+  /** Added by readers: the number of segments that are missing between this one and the previous one. */
+  readonly missing?: number | undefined;
 }
 
 /** Why a keyframe was written. */
@@ -74,7 +76,7 @@ export interface StepsRecord {
   readonly type: "Steps";
   /** The number of earlier steps in the run. */
   readonly before: number;
-  /** The time of the first step, in milliseconds since the run started. */
+  /** The time of the first step or of the segment's creation, in milliseconds since the run started. */
   readonly ms: number;
   /** The time of each step, since format 1.2. */
   readonly times?: readonly number[];

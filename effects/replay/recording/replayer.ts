@@ -94,8 +94,8 @@ export class Replayer {
     this.#segment = segment;
     this.#running = true;
     this.summary.nodes.add(segment.node);
-    if (last !== null && last.run === segment.run) return;
-    this.summary.runs++;
+    if (last?.run === segment.run && segment.missing === undefined) return;
+    if (last?.run !== segment.run) this.summary.runs++;
     this.#differs = false;
     this.#checks = new StepChecks(segment.payloads);
     this.#forget();

@@ -69,7 +69,7 @@ export class RunCollector {
   take({ record }: PlacedRecord): void {
     switch (record.type) {
       case "Segment":
-        if (this.#segment === null || this.#segment.run !== record.run) this.#begin(record);
+        if (this.#segment?.run !== record.run || record.missing !== undefined) this.#begin(record);
         return;
       case "Keyframe":
         if (!this.#wanted) return;

@@ -4,6 +4,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { step as coreStep } from "../../../core/step.ts";
+import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
+import { BOOLEAN, FUNCTION, NON_NEGATIVE, STRING } from "../../base/options/types.ts";
 import { markShell } from "../../json/shell_marks.ts";
 import { Replayer } from "../recording/replayer.ts";
 import { entriesWithHashes, withHashes } from "../recording/payload.ts";
@@ -15,6 +17,7 @@ import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters.ts";
 import { MessageKeys } from "../recording/message_keys.ts";
+import { placeDisruptions } from "./logged_disruptions.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
 import { mayOmitAppends } from "./superseded.ts";
 import { Track } from "./track.ts";
@@ -23,11 +26,22 @@ import { assembleTimeline } from "./packed_timeline.ts";
 /** The default number of steps between stored states of a node. */
 export const KEEP_EVERY = 256;
 
+export const TIMELINE_OPTIONS: OptionTable<TimelineOptions> = {
+  verify: BOOLEAN,
+  step: FUNCTION,
+  withoutPayloads: BOOLEAN,
+  keepEvery: NON_NEGATIVE,
+  run: STRING,
+  watch: FUNCTION,
+  count: { name: "an object with the number `bytes`", is: (value) => typeof Object(value).bytes === "number" },
+};
+
 /** Replays `sources` and merges them into a timeline. Returns the first error as a `Left`. */
 export function buildTimeline(
   sources: readonly NodeRecording[],
-  options: TimelineOptions = {},
+  given: TimelineOptions = {},
 ): Promise<Either<TimelineError, Timeline>> {
+  const options = decodeOrThrow(given, TIMELINE_OPTIONS);
   return attempt(async () => {
     const { assemble, clusters, tracks } = await readTracks(sources, options);
     if (clusters.length === 1) return assemble(clusters[0]);
@@ -94,7 +108,10 @@ async function readTracks(sources: readonly NodeRecording[], options: TimelineOp
     clusters: isLog ? [{ tracks, replacements: [] }] : sortIntoClusters(tracks, keys.size),
     assemble: (cluster) => {
       const ordered = (inOrder ? orderByPlaces : orderSteps)(cluster.tracks, keys.size);
-      return assembleTimeline(cluster, ordered, { duplicateId, inOrder, timed, step });
+      const logged = inOrder ? sources[0].story?.disruptions : undefined;
+      const stated = logged && placeDisruptions(logged, cluster.tracks, ordered.fates, keys);
+      const isOpenEnded = isLog && !sources.some(hasInferredStates);
+      return assembleTimeline(cluster, ordered, { duplicateId, inOrder, isOpenEnded, stated, timed, step });
     },
   };
 }
@@ -115,6 +132,8 @@ class TrackBuilder {
   #segmentDate = NaN;
   /** Whether an initial state has been read since the run started or the last gap. */
   #known = false;
+  /** Whether segments are missing before the next initial state. */
+  #followsMissing = false;
   /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
   #replacesState = false;
   readonly #source: NodeRecording;
@@ -139,6 +158,7 @@ class TrackBuilder {
           this.#track.begin({
             run,
             before,
+            followsMissing: this.#followsMissing,
             state: node,
             outbox,
             began,
@@ -149,6 +169,7 @@ class TrackBuilder {
             payloads,
             place,
           });
+          this.#followsMissing = false;
         },
         stepped: (stepped) => this.#track?.add(stepped),
       },
@@ -188,15 +209,20 @@ class TrackBuilder {
     return this.#track;
   }
 
-  /** Dates a run whose first segments were deleted. A segment is created at most one tick before its first step. */
-  #inferStart(firstStepMs: number): void {
-    this.#began = this.#segmentDate - firstStepMs;
+  /**
+   * Dates a run whose first segments were deleted. A segment's first `Steps` count from its creation. Before 0.16.0 they
+   * count from their first step, which is up to one tick later.
+   */
+  #inferStart(segmentMs: number): void {
+    this.#began = this.#segmentDate - segmentMs;
     this.#segmentDate = NaN;
     const run = this.#track?.runs.at(-1);
     if (run !== undefined) run.began = this.#began;
   }
 
   #segmentBegins(segment: SegmentRecord): void {
+    if (segment.missing !== undefined) this.#end("gap");
+    this.#followsMissing ||= this.#segment === null ? segment.sequence > 1 : segment.missing !== undefined;
     const isSameRun = this.#segment?.run === segment.run;
     this.#segment = segment;
     if (isSameRun) return;

@@ -1,6 +1,7 @@
 // Tracks when each node was running, to distinguish network loss from a stopped receiver.
 import type { NodeId } from "../../../core/entry.ts";
 import { shellOf } from "../../json/shell_marks.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { countUpTo } from "../common/binary_search.ts";
 import type { StepOrder } from "./order.ts";
@@ -24,19 +25,32 @@ const RECENT_STEPS = 256;
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
+export interface UptimeOptions {
+  /** Whether the step order is the line order of a single file. */
+  readonly inOrder: boolean;
+  readonly timed: boolean;
+  /** Whether the source may end while messages are in flight, even if it has no times. */
+  readonly isOpenEnded?: boolean;
+  /** The fates of the lost messages by their numbers, if the source states them all. */
+  readonly losses?: ReadonlyMap<number, Fate> | undefined;
+}
+
 export class NodeUptime {
   /** For each link, the first step whose messages may have been in flight when the receiver's recording ended. */
   readonly #inFlightFrom = new Map<string, number>();
   readonly #spans = new Map<NodeId, RunSpan[]>();
+  readonly #sent: Int32Array;
+  readonly #at: Float64Array;
+  readonly #losses: UptimeOptions["losses"];
 
-  /** `inOrder` means that the step order is the line order of a single file. */
-  constructor(
-    tracks: readonly UptimeTrack[],
-    ordered: StepOrder,
-    { inOrder, timed }: { readonly inOrder: boolean; readonly timed: boolean },
-  ) {
-    const { numbers } = ordered;
+  constructor(tracks: readonly UptimeTrack[], ordered: StepOrder, options: UptimeOptions) {
+    const { inOrder, isOpenEnded = false, losses, timed } = options;
+    const { fates, numbers } = ordered;
+    this.#sent = fates.sent;
+    this.#at = ordered.at;
+    this.#losses = losses;
     if (timed) tracks.forEach((_, t) => this.#findInFlight(tracks, ordered, t));
+    else if (isOpenEnded) tracks.forEach((_, t) => this.#findInFlightByTicks(tracks, ordered, t));
     const firstStep = Math.min(...tracks.flatMap(({ places }) => places.slice(0, 1).map(({ at }) => at)));
     tracks.forEach(({ node, runs }, t) => {
       const spans = this.#spans.get(node) ?? [];
@@ -51,10 +65,13 @@ export class NodeUptime {
     });
   }
 
-  /** The outcome of a message that was sent in step `number`, and that no recorded step received. */
-  fateOfUnreceived(from: NodeId, to: NodeId, number: number): Fate {
+  /** The outcome of the message with this number, which no recorded step received. */
+  fateOfUnreceived(from: NodeId, to: NodeId, message: number): Fate {
+    if (this.#losses !== undefined) return this.#losses.get(message) ?? "unknown";
+    const number = this.#sent[message];
     const receiver = this.#stateAt(to, number);
     if (receiver !== "running") return receiver;
+    if (this.#isNearGap(from, number) || this.#isNearGap(to, number)) return "unknown";
     return number >= (this.#inFlightFrom.get(`${from} ${to}`) ?? Infinity) ? "unknown" : "lost";
   }
 
@@ -86,6 +103,29 @@ export class NodeUptime {
     });
   }
 
+  /** Whether a message of step `number` may have arrived after the recording of `node` breaks off, or before it resumes. */
+  #isNearGap(node: NodeId, number: number): boolean {
+    const span = this.#spans.get(node)?.find(({ last }) => last >= number);
+    if (span === undefined) return false;
+    const isNear = (step: number): boolean =>
+      Math.abs(this.#at[step - 1] - this.#at[number - 1]) < THRESHOLDS.slowMessageMs;
+    return (span.run.end === "gap" && isNear(span.last)) || (span.run.followsMissing === true && isNear(span.first));
+  }
+
+  /** Without times, a message counts as lost once it is overtaken, or once its receiver has ticked for an election timeout. */
+  #findInFlightByTicks(tracks: readonly UptimeTrack[], { cause, numbers, track }: StepOrder, t: number): void {
+    const [own, { node: receiver, runs, tags }] = [numbers[t], tracks[t]];
+    const overdue = own.filter((_, i) => tags.at(i) === TICK).at(-runs[0].state.options.electionTick) ?? 0;
+    const overtaken = tracks.map(() => 0);
+    for (const step of own) {
+      const sent = cause[step - 1];
+      if (sent > 0) overtaken[track[sent - 1]] = Math.max(overtaken[track[sent - 1]], sent);
+    }
+    tracks.forEach(({ node }, sender) => {
+      if (sender !== t) this.#inFlightFrom.set(`${node} ${receiver}`, Math.max(overdue, overtaken[sender]));
+    });
+  }
+
   /** Whether `node` was running after timeline step `number`. */
   #stateAt(node: NodeId, number: number): NodeState {
     const spans = this.#spans.get(node);
@@ -93,10 +133,11 @@ export class NodeUptime {
     // The first run that is not over.
     const next = countUpTo(spans.length, (i) => spans[i].last, number);
     if (next < spans.length && spans[next].first <= number) return "running";
+    if (spans.at(next)?.run.followsMissing) return "unknown";
     // Unless the recording starts with the node's first step ever, earlier segments were deleted.
     if (next === 0) return spans[0]?.run.before === 0 && spans[0].run.run <= 1 ? "down" : "unknown";
-    const { end } = spans[next - 1].run;
-    if (end === "closed") return "down";
+    const { end, isOutlived } = spans[next - 1].run;
+    if (end === "closed") return isOutlived ? "unknown" : "down";
     // The node may have kept running during a gap or after its recording ends.
     return end === "gap" || next === spans.length ? "unknown" : "down";
   }

@@ -4,7 +4,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { openRecordings } from "../open/open_recordings.ts";
 import type { Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
-import { buildTimeline } from "./build_timeline.ts";
+import { decodeOrThrow } from "../../base/options/decode.ts";
+import { buildTimeline, TIMELINE_OPTIONS } from "./build_timeline.ts";
 
 /**
  * Opens the recordings of one cluster as a timeline. `paths` may name segment files, directories, JSON Lines, a message
@@ -12,8 +13,9 @@ import { buildTimeline } from "./build_timeline.ts";
  */
 export function openTimeline(
   paths: readonly string[],
-  options: TimelineOptions = {},
+  given: TimelineOptions = {},
 ): Promise<Either<TimelineError, Timeline>> {
+  const options = decodeOrThrow(given, TIMELINE_OPTIONS);
   return pipe(
     openRecordings(paths, options),
     TE.flatMap((recordings) => () => buildTimeline(recordings, options)),

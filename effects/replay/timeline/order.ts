@@ -3,6 +3,7 @@
 //
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { lastUpTo } from "../common/binary_search.ts";
 import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";
 import { pushTo } from "../common/push_to.ts";
@@ -32,6 +33,8 @@ export interface StepOrder {
 /** The tolerated timestamp error in milliseconds. It is larger for recordings without per-step times. */
 const TIME_TOLERANCE_MS = { exact: 50, coarse: 2_000 } as const;
 
+const APPEND = MESSAGE_TYPES.code("Append");
+
 const NONE = -1;
 /** Larger times are Unix milliseconds. */
 const MIN_UNIX_MS = 1e11;
@@ -41,12 +44,8 @@ export function orderSteps(tracks: readonly Track[], keys: number): StepOrder {
   const sends = new SendIndex(tracks, keys);
   const isExact = tracks.every(({ runs }) => runs.every((run) => run.isExact));
   const times = sharedTimes(tracks, sends, { isExact, keys });
-  return new TrackMerger(
-    tracks,
-    sends,
-    times,
-    sends.matched(times, isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse),
-  ).run();
+  const toleranceMs = isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse;
+  return new TrackMerger(tracks, sends, times, sends.matched(times, toleranceMs)).run();
 }
 
 /** Orders the steps by their position in a single file. */
@@ -135,14 +134,21 @@ function alignParts(tracks: readonly Track[], sends: SendIndex, input: Alignment
       }
     });
   });
-  const pairs = unambiguousPairs(tracks, sends, { ...input, bases });
+  const isWhole = tracks.every(({ resumptions }) => resumptions.length === 0);
+  const pairsOf = (usesFirstCopies: boolean): Iterable<SendReceivePair> => {
+    const pairs = (): Iterable<MessagePair> => unambiguousPairs(tracks, sends, { ...input, bases, usesFirstCopies });
+    return isWhole ? pairs() : inBothDirections(pairs);
+  };
+  const pairs = pairsOf(input.usesFirstCopies);
   const offsets = clockOffsets(runs, lasts, before, pairs);
-  for (
-    const { from, received, sent, to } of unambiguousPairs(tracks, sends, { ...input, bases, usesFirstCopies: true })
-  ) {
+  for (const { from, received, sent, to } of pairsOf(true)) {
     if (received + offsets[to] < sent + offsets[from] - toleranceMs) contradictions++;
   }
   return { parts, offsets: parts.map(({ length }, t) => offsets.slice(bases[t], bases[t] + length)), contradictions };
+}
+
+interface MessagePair extends SendReceivePair {
+  readonly isAppend: boolean;
 }
 
 /**
@@ -153,8 +159,9 @@ function* unambiguousPairs(
   tracks: readonly Track[],
   sends: SendIndex,
   { bases, isExact, keys, parts, times, usesFirstCopies }: AlignmentInput & { readonly bases: readonly number[] },
-): Generator<SendReceivePair> {
+): Generator<MessagePair> {
   const counts = new Int32Array(keys);
+  const lacksSteps = tracks.map(({ resumptions }) => resumptions.length > 0);
   for (const [t, track] of tracks.entries()) {
     for (const [r, { first, afterLast }] of parts[t].entries()) {
       for (let local = first; local < afterLast; local++) {
@@ -164,14 +171,27 @@ function* unambiguousPairs(
         const message = sends.certain(key, nth, !isExact || (usesFirstCopies && nth === 0));
         if (message === NO_MESSAGE) continue;
         const sender = sends.trackOf(message);
-        if (sender === t) continue;
+        // An unrecorded step may have sent an equal message.
+        if (sender === t || (isExact && lacksSteps[sender] && sends.receiptsOf(key) > 1)) continue;
         const sentAt = sends.localOf(message);
         const runs = parts[sender];
         const run = lastUpTo(runs.length, (i) => runs[i].first, sentAt);
-        yield { from: bases[sender] + run, sent: times[sender][sentAt], to: bases[t] + r, received: times[t][local] };
+        const [from, to, isAppend] = [bases[sender] + run, bases[t] + r, track.tags.at(local) === APPEND];
+        yield { from, sent: times[sender][sentAt], to, received: times[t][local], isAppend };
       }
     }
   }
+}
+
+/**
+ * If steps are missing, a receipt may be paired with an equal message from another run of its sender, as when a node asks
+ * for the same votes after a restart. Two runs that really overlapped have also answered each other. An `Append`
+ * needs no answer, because only one run leads in its term.
+ */
+function* inBothDirections(pairs: () => Iterable<MessagePair>): Generator<SendReceivePair> {
+  const ways = new Set<string>();
+  for (const { from, to } of pairs()) ways.add(`${from} ${to}`);
+  for (const pair of pairs()) if (pair.isAppend || ways.has(`${pair.to} ${pair.from}`)) yield pair;
 }
 
 /** A k-way merge of the tracks. */

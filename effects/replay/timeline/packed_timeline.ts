@@ -1,9 +1,10 @@
 // The timeline implementation. States and outboxes are replayed on demand from the nearest stored state.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
+import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
+import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { Place } from "../recording/record.ts";
@@ -11,7 +12,9 @@ import { countUpTo, lastUpTo } from "../common/binary_search.ts";
 import { forEachSent } from "../common/message_origin.ts";
 import { BlockReplayer } from "./block.ts";
 import type { ClusterTracks } from "./clusters.ts";
-import { NodeUptime } from "./node_uptime.ts";
+import { restartedStates } from "./index/disruptions.ts";
+import type { PlacedDisruptions } from "./logged_disruptions.ts";
+import { NodeUptime, type UptimeOptions } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
 import {
   type Delivery,
@@ -37,6 +40,7 @@ export interface TimelineParts {
   readonly evidence: TimelineEvidence;
   readonly replacements: readonly Replacement[];
   readonly duplicateId?: Timeline["duplicateId"];
+  readonly disruptions: Timeline["disruptions"];
   /** Whether times are recorded. */
   readonly timed: boolean;
   readonly step: (node: Node, message: Message) => Step;
@@ -49,15 +53,18 @@ interface LocatedStep {
   readonly at: number;
 }
 
-/** Assembles a timeline. `inOrder` means that the step order is the line order of a single file. */
+interface AssemblyOptions extends Pick<TimelineParts, "duplicateId" | "step">, Omit<UptimeOptions, "losses"> {
+  readonly stated?: PlacedDisruptions | undefined;
+}
+
 export function assembleTimeline(
   { replacements, tracks }: ClusterTracks,
   ordered: StepOrder,
-  { duplicateId, inOrder, step, timed }: Pick<TimelineParts, "duplicateId" | "step" | "timed"> & {
-    readonly inOrder: boolean;
-  },
+  { duplicateId, stated, step, ...source }: AssemblyOptions,
 ): Timeline {
-  const uptime = new NodeUptime(tracks, ordered, { inOrder, timed });
+  const { timed } = source;
+  markOutlived(tracks, ordered);
+  const uptime = new NodeUptime(tracks, ordered, { ...source, losses: stated?.losses });
   markWithheld(ordered, tracks, uptime);
   const columns = columnsOf({ tracks, ordered, timed, uptime }, nodesOf(tracks));
   const evidence = evidenceOf(tracks, ordered);
@@ -65,6 +72,7 @@ export function assembleTimeline(
   return new PackedTimeline({
     replacements: replacements.map(({ from, node, to }) => ({ node, from: from + toTimeline, to: to + toTimeline })),
     duplicateId,
+    disruptions: stated?.disruptions,
     tracks: tracks.map((track) => track.packed()),
     ordered,
     uptime,
@@ -72,6 +80,19 @@ export function assembleTimeline(
     evidence,
     timed,
     step,
+  });
+}
+
+/** A closed run has all its steps, so a message that no step explains, long after its end, comes from a later run. */
+function markOutlived(tracks: readonly Track[], { at, cause, local, numbers, track }: StepOrder): void {
+  const ignored = MESSAGE_TYPES.code("MessageIgnored");
+  tracks.forEach(({ node, runs }, t) => {
+    const [run, last] = [runs[runs.length - 1], numbers[t].at(-1)];
+    if (run.end !== "closed" || last === undefined) return;
+    for (let i = at.length - 1; at[i] > at[last - 1] + THRESHOLDS.totalDelayMs && !run.isOutlived; i--) {
+      const { senders, tags } = tracks[track[i]];
+      run.isOutlived = cause[i] === 0 && senders.at(local[i]) === node && tags.at(local[i]) !== ignored;
+    }
   });
 }
 
@@ -98,6 +119,7 @@ class PackedTimeline implements Timeline {
   readonly evidence: TimelineEvidence;
   readonly replacements: readonly Replacement[];
   readonly duplicateId: Timeline["duplicateId"];
+  readonly disruptions: Timeline["disruptions"];
   readonly #open: BlockReplayer[][];
   readonly #parts: TimelineParts;
 
@@ -111,6 +133,7 @@ class PackedTimeline implements Timeline {
     this.evidence = evidence;
     this.replacements = parts.replacements;
     this.duplicateId = parts.duplicateId;
+    this.disruptions = parts.disruptions;
     this.#open = tracks.map(() => []);
   }
 
@@ -134,7 +157,7 @@ class PackedTimeline implements Timeline {
         states.set(node, state);
       });
     }
-    return states;
+    return new Map([...states, ...restartedStates(this, number)]);
   }
 
   before(number: number): Node {
@@ -239,16 +262,16 @@ class PackedStep implements TimelineStep {
   }
 
   get deliveries(): readonly Delivery[] {
-    const { ordered: { fates: { bases, duplicates: again, received: by, superseded }, late, local, track }, tracks } =
+    const { ordered: { fates: { bases, duplicates: again, received: by, superseded }, local, track }, tracks } =
       this.#parts;
     const t = track[this.#position];
-    let message = bases[t] + tracks[t].sendsBefore[local[this.#position]];
+    let next = bases[t] + tracks[t].sendsBefore[local[this.#position]];
     const deliveries: Delivery[] = [];
     forEachSent(this.outbox, (sent) => {
+      const message = next++;
       const received = by[message];
       const duplicates = again.get(message) ?? [];
       const isSuperseded = superseded[message] === 1;
-      message++;
       const to = "to" in sent ? sent.to : this.node;
       if (received === 0 && sent.type === "Persisted") return;
       if (isSuperseded) {
@@ -257,7 +280,7 @@ class PackedStep implements TimelineStep {
       const ignored = this.#ignoredIn(received);
       deliveries.push(
         ignored === null
-          ? { message: sent, to, fate: this.#fateOf(sent, received, late), received: received || null, duplicates }
+          ? { message: sent, to, fate: this.#fateOf(to, message), received: received || null, duplicates }
           : { message: sent, to, fate: "lost", received: null, duplicates, ignored },
       );
     });
@@ -274,9 +297,11 @@ class PackedStep implements TimelineStep {
     return { step, reason, ...moveReason && { moveReason } };
   }
 
-  #fateOf(sent: PeerMessage | Persisted, received: number, late: ReadonlySet<number>): Fate {
+  #fateOf(to: NodeId, message: number): Fate {
+    const { ordered: { fates, late }, uptime } = this.#parts;
+    const received = fates.received[message];
     if (received !== 0) return late.has(received) ? "late" : "received";
-    return this.#parts.uptime.fateOfUnreceived(this.node, "to" in sent ? sent.to : this.node, this.number);
+    return uptime.fateOfUnreceived(this.node, to, message);
   }
 }
 
@@ -286,10 +311,16 @@ function nodesOf(tracks: readonly { readonly node: NodeId }[]): readonly NodeId[
 
 function runsOf({ ordered: { numbers }, tracks }: TimelineParts): readonly TimelineRun[] {
   const runs = tracks.flatMap(({ node, runs }, t) =>
-    runs.map(({ aheadMs, afterLast, before, why, end, first, leftOut, outbox, place, run, state }): TimelineRun => {
-      const [begin, last] = afterLast > first ? [numbers[t][first], numbers[t][afterLast - 1]] : [0, 0];
-      return { node, run, before, first: begin, last, state, outbox, aheadMs, end, why, leftOut, place };
-    })
+    runs.map(
+      ({ aheadMs, afterLast, before, why, end, first, leftOut, outbox, place, run, state, ...known }): TimelineRun => {
+        const [begin, last] = afterLast > first ? [numbers[t][first], numbers[t][afterLast - 1]] : [0, 0];
+        const missing = {
+          ...known.followsMissing && { followsMissing: true },
+          ...known.isOutlived && { isOutlived: true },
+        };
+        return { node, run, before, first: begin, last, state, outbox, aheadMs, end, why, leftOut, place, ...missing };
+      },
+    )
   );
   return runs.sort((a, b) => a.first - b.first);
 }
@@ -356,7 +387,7 @@ function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: No
     const arrivals = new Map<number, number>();
     for (let i = 0, message = fates.bases[t]; i < repeats.length; i++, message++) {
       const isReceived = fates.received[message] !== 0;
-      if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), fates.sent[message]) !== "lost") continue;
+      if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), message) !== "lost") continue;
       const key = sends.at(i);
       if (repeats.at(i) === 1) {
         if (isReceived) arrivals.set(key, fates.received[message]);
@@ -383,7 +414,7 @@ function markLost(
       for (let i = track.sendsBefore.at(local); i < to; i++) {
         if (fates.received[fates.bases[t] + i] !== 0 || fates.superseded[fates.bases[t] + i] === 1) continue;
         const number = numbers[t][local];
-        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), number) !== "unknown") {
+        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), fates.bases[t] + i) !== "unknown") {
           marks[number - 1] |= MARKS.lost;
         }
       }

@@ -68,6 +68,11 @@ export class SendIndex {
     return isCertain ? items[begins[key] + Math.min(nth, sent - 1)] : NO_MESSAGE;
   }
 
+  /** The number of steps that received a message with this key. */
+  receiptsOf(key: number): number {
+    return this.#receipts.begins[key + 1] - this.#receipts.begins[key];
+  }
+
   /** The track that sent a message. */
   trackOf(message: number): number {
     return trackOfItem(this.bases, message);
@@ -84,6 +89,9 @@ export class SendIndex {
     const steps = startOffsets(this.#tracks.map(({ length }) => length));
     const sends = this.#byKey;
     const receipts = this.#receipts;
+    const unrecorded = this.#tracks.map(({ resumptions }, t) =>
+      resumptions.map((first) => ({ from: times[t][first - 1] ?? -Infinity, to: times[t][first] }))
+    );
     for (let key = 0; key < this.#keys; key++) {
       const [from, first] = [sends.begins[key], receipts.begins[key]];
       const sent = sends.begins[key + 1] - from;
@@ -102,8 +110,9 @@ export class SendIndex {
       // receipts would take the place of the missed ones, and every message between them would seem delayed.
       // Without slack, all steps come from one log, which ends for all nodes at once.
       if (
-        slack > 0 && sender !== track && this.#tracks[track].runs.length > 1 &&
-        this.#tracks[sender].runs.at(-1)?.end === "cut"
+        slack > 0 && sender !== track &&
+        (this.#tracks[track].runs.length > 1 || unrecorded[track].length > 0 ||
+          this.#tracks[sender].runs.at(-1)?.end === "closed")
       ) {
         const end = times[sender][this.#tracks[sender].length - 1];
         while (received > 1 && times[track][local(received - 1)] > end + slack) received--;
@@ -126,8 +135,14 @@ export class SendIndex {
       }
       // A receipt for which every earlier send is used up is a duplicate, or a heartbeat that the node made up. If it
       // took part in the matching, it would shift all later pairs.
+      // The same goes for a receipt at a time for which the sender has no recording.
+      const isUnexplained = (receipt: number): boolean => {
+        const at = times[track][local(receipt)];
+        return slack > 0 && sender !== track && unrecorded[sender].some(({ from, to }) => at > from + slack && at < to);
+      };
       const fresh: number[] = [];
       for (let receipt = 0; receipt < received && fresh.length < sent; receipt++) {
+        if (isUnexplained(receipt)) continue;
         const ms = delay(fresh.length, receipt);
         const fitsPrevious = ms < -early / 2 && fresh.length > 0 && isCloser(delay(fresh.length - 1, receipt), ms);
         if (ms >= -early && !fitsPrevious) fresh.push(receipt);
@@ -138,7 +153,7 @@ export class SendIndex {
       for (let receipt = 0, i = 0, last = -1; receipt < received; receipt++) {
         const next = fresh[i] !== receipt ? last : pairs === null ? i++ : pairs[i++];
         if (next >= 0 && delay(next, receipt) >= -early) last = next;
-        if (last >= 0) matches[track][local(receipt)] = sends.items[from + last];
+        if (last >= 0 && !isUnexplained(receipt)) matches[track][local(receipt)] = sends.items[from + last];
       }
     }
     return matches;

@@ -16,7 +16,8 @@ const MAX_MS_AROUND_TICK = 5;
  * Only `startHost` of 0.14.0 has omitted appends, and it writes raftfold's message logs. Their segments name no program, also after `export`
  * or `fork`. The recorder of `startNode` names its version.
  */
-export function mayOmitAppends({ report }: NodeRecording, segment: SegmentRecord | null): boolean {
+export function mayOmitAppends({ report, story }: NodeRecording, segment: SegmentRecord | null): boolean {
+  if (story?.disruptions !== undefined) return false;
   return segment?.program === "" && (report === undefined || report.format === "raftfold");
 }
 

@@ -7,6 +7,7 @@ import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Problem } from "../../base/problem.ts";
 import type { DuplicateId } from "../checks/deployment/duplicate_ids.ts";
+import type { TimedDisruption } from "../common/disruption.ts";
 import type { Place, PlacedRecord } from "../recording/record.ts";
 
 /** The steps of all nodes in a total order, numbered from 1. */
@@ -21,6 +22,8 @@ export interface Timeline {
   readonly columns: TimelineColumns;
   /** Precomputed data for diagnosis. If absent, it is derived from the steps. */
   readonly evidence?: TimelineEvidence;
+  /** Every stop, restart, change of links and lost message, in order. Only the log of a test cluster states them. */
+  readonly disruptions?: readonly TimedDisruption[] | undefined;
   /** @ignore */
   readonly replacements?: readonly Replacement[];
   /** @ignore */
@@ -29,7 +32,7 @@ export interface Timeline {
   step(number: number): TimelineStep;
   /**
    * Returns every node's state after step `number`; 0 gives the initial states. A restart becomes visible with the
-   * first step of the new run.
+   * first step of the new run, or with any next step if it is among the {@linkcode Timeline.disruptions}.
    */
   state(number: number): ReadonlyMap<NodeId, Node>;
   /** The state of the step's node before the step. */
@@ -131,6 +134,10 @@ export interface TimelineRun {
   readonly run: number;
   /** The number of earlier steps in the run: 0 unless its beginning is missing. */
   readonly before: number;
+  /** Whether files of the recording are missing just before it. Nothing is known about the node in that time. */
+  readonly followsMissing?: boolean;
+  /** Whether the node ran again after it had closed this run, although its recording has no later one. */
+  readonly isOutlived?: boolean;
   /** The timeline number of the first step; 0 if the run has no steps. */
   readonly first: number;
   /** The timeline number of the last step; 0 if the run has no steps. */

@@ -25,6 +25,10 @@ export interface TrackRun {
   readonly run: number;
   /** The number of earlier steps in the run. */
   readonly before: number;
+  /** Whether files of the recording are missing just before it. */
+  readonly followsMissing?: boolean;
+  /** Whether peers heard the node long after it had closed this run, which is its last recorded one. */
+  isOutlived?: boolean;
   /** The initial state. */
   readonly state: Node;
   /** The effects returned at startup. */
@@ -191,6 +195,14 @@ export class Track {
     this.commits.push(after.commit);
     this.times.push(ms);
     run.afterLast = this.length;
+  }
+
+  /** The positions of the steps before which the node may have taken unrecorded ones. */
+  get resumptions(): readonly number[] {
+    return this.runs.filter(({ afterLast, before, first, followsMissing }) =>
+      afterLast > first && (followsMissing || before > 0)
+    )
+      .map(({ first }) => first);
   }
 
   /** Whether a receipt with this key may belong to a send with another one. */

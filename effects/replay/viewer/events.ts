@@ -1,13 +1,26 @@
-// Lists a timeline's notable events: elections, crashes, leadership transfers, refusals and membership changes.
+// Lists a timeline's notable events: elections, crashes, partitions, overwritten entries, leadership transfers,
+// refusals and membership changes.
 import type { NodeId } from "../../../core/entry.ts";
-import { describeConfiguration, many } from "../common/describe.ts";
+import { capital } from "../../base/words.ts";
+import { firstReplaced } from "../checks/invariants/logs.ts";
+import { describeConfiguration, many, positions } from "../common/describe.ts";
+import { describeLinks } from "../common/disruption.ts";
 import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
 import { isOver, laterRun } from "../timeline/index/runs.ts";
+import { outlivesRecording } from "../timeline/index/unrecorded.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
 /** The category by which events can be filtered. */
-export type EventKind = "elections" | "stops" | "handovers" | "refusals" | "members" | "snapshots";
+export type EventKind =
+  | "elections"
+  | "stops"
+  | "network"
+  | "entries"
+  | "handovers"
+  | "refusals"
+  | "members"
+  | "snapshots";
 
 /** An entry of the event list. */
 export interface TimelineEvent {
@@ -19,12 +32,21 @@ export interface TimelineEvent {
   readonly times: number;
 }
 
+/** A restart comes before the step that it is listed with, and a stop may come after it. */
+interface OrderedEvent extends TimelineEvent {
+  readonly position: number;
+}
+
 /** All events in order. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
-  const all = [...eventsOfLeaders(timeline), ...eventsOfMarks(timeline), ...eventsOfRuns(timeline)]
-    .sort((a, b) => a.number - b.number);
+  const all = [
+    ...timeline.disruptions === undefined ? eventsOfRuns(timeline) : eventsOfDisruptions(timeline),
+    ...eventsOfLeaders(timeline),
+    ...eventsOfMarks(timeline),
+    ...eventsOfOverwrites(timeline),
+  ].sort((a, b) => a.position - b.position);
   const events: TimelineEvent[] = [];
-  for (const event of all) {
+  for (const { position: _, ...event } of all) {
     const last = events[events.length - 1];
     if (last?.text === event.text) events[events.length - 1] = { ...last, times: last.times + 1 };
     else events.push(event);
@@ -32,7 +54,7 @@ export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   return events;
 }
 
-function* eventsOfLeaders(timeline: Timeline): Generator<TimelineEvent> {
+function* eventsOfLeaders(timeline: Timeline): Generator<OrderedEvent> {
   for (const number of stepsWhere(timeline, { types: ["TimeoutNow"] })) {
     const { message, node } = timeline.step(number);
     const purpose = takeoverRequestAt(timeline, number)?.purpose;
@@ -56,7 +78,7 @@ function* eventsOfLeaders(timeline: Timeline): Generator<TimelineEvent> {
   }
 }
 
-function* eventsOfMarks(timeline: Timeline): Generator<TimelineEvent> {
+function* eventsOfMarks(timeline: Timeline): Generator<OrderedEvent> {
   for (const [mark, kind, describe] of MARKED_EVENTS) {
     for (const number of stepsWhere(timeline, { marks: mark })) {
       if (kind === "members" && !changesMembers(timeline, number)) continue;
@@ -72,20 +94,58 @@ const MARKED_EVENTS: readonly (readonly [mark: number, kind: EventKind, describe
   [MARKS.snapshot, "snapshots", (node) => `Snapshot on node ${node}`],
 ];
 
-function* eventsOfRuns(timeline: Timeline): Generator<TimelineEvent> {
+function* eventsOfRuns(timeline: Timeline): Generator<OrderedEvent> {
   for (const run of timeline.runs) {
     const { end, first, last, leftOut, node, why } = run;
     if (first === 0) continue;
     const next = laterRun(timeline, run);
     const missing = leftOut === 0 ? "Steps" : many(leftOut, "step");
-    if (end === "gap") yield singleEvent("stops", last, `${missing} of node ${node} not recorded`);
-    else if (why !== undefined) yield singleEvent("stops", last, `Node ${node} stops with an error`);
-    else if (end === "closed") yield singleEvent("stops", last, `Node ${node} is shut down`);
+    const ending = (text: string): OrderedEvent => singleEvent("stops", last, text, last + 0.25);
+    if (end === "gap") yield ending(`${missing} of node ${node} not recorded`);
+    else if (why !== undefined) yield ending(`Node ${node} stops with an error`);
+    else if (end === "closed") yield ending(`Node ${node} is shut down`);
+    else if (next === undefined && outlivesRecording(timeline, run)) yield ending(`The recording of node ${node} ends`);
     else if (isOver(timeline, run)) {
-      yield singleEvent("stops", last, `Node ${node} ${next ? "crashes" : "stops abruptly"}`);
+      yield ending(`Node ${node} ${next ? "crashes" : "stops abruptly"}`);
     }
     // After a gap, the same run continues.
-    if (next !== undefined && next.run !== run.run) yield singleEvent("stops", next.first, `Node ${node} restarts`);
+    if (next !== undefined && next.run !== run.run && next.before === 0) {
+      yield singleEvent("stops", next.first, `Node ${node} restarts`, next.first - 0.25);
+    }
+  }
+}
+
+/** Each is listed with the next step, which is the first to show its effect. */
+function* eventsOfDisruptions({ disruptions = [], length, nodes }: Timeline): Generator<OrderedEvent> {
+  for (const one of disruptions) {
+    const event = (kind: EventKind, text: string): OrderedEvent =>
+      singleEvent(kind, Math.min(one.after + 1, length), text, one.after + 0.5);
+    if (one.type === "stop") yield event("stops", `Node ${one.node} stops`);
+    if (one.type === "restart") yield event("stops", `Node ${one.node} restarts`);
+    if (one.type === "links") yield event("network", capital(describeLinks(one.blocked, nodes)));
+    if (one.type === "loss" && one.reason === "dropped") {
+      yield event("network", `${one.message.type} from ${one.message.from} to ${one.message.to} is dropped`);
+    }
+  }
+}
+
+/** A leader overwrites a follower's entries with the first append that changes its log, so later ones need no replay. */
+function* eventsOfOverwrites(timeline: Timeline): Generator<OrderedEvent> {
+  const settledTerms = new Map<NodeId, number>();
+  for (const number of stepsWhere(timeline, { types: ["Append"] })) {
+    const [node, term] = [nodeAt(timeline, number), timeline.columns.term[number - 1]];
+    if (settledTerms.get(node) === term) continue;
+    const [before, after] = [timeline.before(number).log, timeline.after(number).log];
+    if (before === after) continue;
+    settledTerms.set(node, term);
+    const index = firstReplaced(before, after);
+    if (index === 0) continue;
+    const entries = before.slice(index, before.lastIndex);
+    yield singleEvent(
+      "entries",
+      number,
+      `Node ${node} overwrites ${entries.length === 1 ? "entry" : "entries"} ${positions(entries)}`,
+    );
   }
 }
 
@@ -95,6 +155,6 @@ function changesMembers(timeline: Timeline, number: number): boolean {
   return describeConfiguration(before) !== describeConfiguration(after);
 }
 
-function singleEvent(kind: EventKind, number: number, text: string): TimelineEvent {
-  return { kind, number, text, times: 1 };
+function singleEvent(kind: EventKind, number: number, text: string, position: number = number): OrderedEvent {
+  return { kind, number, text, times: 1, position };
 }

@@ -17,6 +17,7 @@ import { marksOf } from "../timeline/track.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../common/message_origin.ts";
+import { restartedStates } from "../timeline/index/disruptions.ts";
 import { findStep } from "../timeline/index/steps.ts";
 
 /** A forked step that has a message. A restart is merged into the node's next step. */
@@ -27,6 +28,9 @@ export class ForkedView implements Timeline {
   readonly length: number;
   readonly runs: readonly TimelineRun[];
   readonly columns: TimelineColumns;
+  readonly disruptions: Timeline["disruptions"];
+  /** By the key of a message, the last step after which the network loses such a message. */
+  readonly #lastLosses: ReadonlyMap<string, number>;
   readonly #base: Timeline;
   readonly #at: number;
   readonly #steps: readonly AddedStep[];
@@ -50,6 +54,9 @@ export class ForkedView implements Timeline {
     this.nodes = base.nodes;
     this.length = at + this.#steps.length;
     this.runs = runs;
+    this.disruptions = forked.disruptions;
+    const losses = (forked.disruptions ?? []).filter((one) => one.type === "loss");
+    this.#lastLosses = new Map(losses.map(({ after, message }) => [messageKey(message), after]));
     this.#steps.forEach(({ recorded }, i) => recorded !== null && this.#now.set(recorded, at + i + 1));
     this.#causes = this.#findCauses();
     this.columns = this.#drawn();
@@ -82,13 +89,13 @@ export class ForkedView implements Timeline {
   }
 
   state(number: number): ReadonlyMap<NodeId, Node> {
-    if (number <= this.#at) return this.#base.state(number);
+    if (number <= this.#at) return new Map([...this.#base.state(number), ...restartedStates(this, number)]);
     const latest = new Map<NodeId, Node>();
     for (let i = number - this.#at - 1; i >= 0 && latest.size < this.nodes.length; i--) {
       const { after, node } = this.#steps[i];
       if (!latest.has(node)) latest.set(node, after);
     }
-    return new Map([...this.#states].map(([node, state]) => [node, latest.get(node) ?? state]));
+    return new Map([...this.#states, ...latest, ...restartedStates(this, number)]);
   }
 
   before(number: number): Node {
@@ -180,6 +187,7 @@ export class ForkedView implements Timeline {
   /** Whether a message that no step receives counts as lost. A fork omits the empty appends that the recording omits. */
   #isLoss(number: number, message: PeerMessage): boolean {
     if (!this.nodes.includes(message.to)) return false;
+    if (this.disruptions !== undefined) return (this.#lastLosses.get(messageKey(message)) ?? 0) >= number;
     const { recorded } = this.#added(number);
     if (recorded === null || message.type !== "Append" || message.entries.length > 0) return true;
     return !this.#base.step(recorded).deliveries.some(({ isSuperseded, to }) => isSuperseded && to === message.to);

@@ -66,6 +66,8 @@ export interface Branch extends Diagnosis {
   readonly columns: TimelineColumns;
   readonly roleSpans: RoleSpans;
   readonly events: readonly TimelineEvent[];
+  /** Whether the log states every loss, so that any other message that no step receives is still in flight. */
+  readonly statesLosses: boolean;
   /** The first step that differs from the parent branch, or 0 without a parent. */
   readonly differsFrom: number;
   /** Null except for the recorded branch of a message log. */

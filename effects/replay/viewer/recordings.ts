@@ -1,6 +1,7 @@
 // Finds the recordings of running nodes.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
+import { stat } from "node:fs/promises";
 import { orThrow } from "../../base/problem.ts";
 import { classifyPath, findRecordings } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
@@ -15,9 +16,23 @@ export function newestSegments(paths: readonly string[]): Promise<readonly Found
         TE.flatMap((kind) => kind === "other" || kind === "etcd" ? TE.right([]) : findRecordings([path])),
       )
     ),
-    TE.map((found) => found.flat().map((one) => ({ ...one, files: one.files.slice(-SEGMENTS_PER_NODE) }))),
+    TE.flatMapTask((found) => () => Promise.all(found.flat().map(withNewestFiles))),
   )().then(orThrow);
 }
 
-/** The number of segments shown per node: the active one and its predecessor. */
-const SEGMENTS_PER_NODE = 2;
+/** The active segment may have only just begun, so its predecessor is shown whatever its size. */
+const MIN_SEGMENTS = 2;
+/** The page reads all files again at each update. Their number is no limit, because each restart begins one. */
+const MAX_BYTES_PER_NODE = 32 * 2 ** 20;
+
+async function withNewestFiles(recording: FoundRecording): Promise<FoundRecording> {
+  const files: string[] = [];
+  let bytes = 0;
+  for (const file of recording.files.toReversed()) {
+    // The recorder may have deleted its oldest file meanwhile.
+    bytes += await stat(file).then(({ size }) => size, () => Infinity);
+    if (files.length >= MIN_SEGMENTS && bytes > MAX_BYTES_PER_NODE) break;
+    files.unshift(file);
+  }
+  return { ...recording, files };
+}

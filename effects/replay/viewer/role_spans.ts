@@ -1,8 +1,9 @@
 // Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
+import type { NodeId } from "../../../core/entry.ts";
 import { lengthOf } from "../../runtime/diagnosis/span.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { lastUpTo } from "../common/binary_search.ts";
-import { isOver, uptimesOf } from "../timeline/index/runs.ts";
+import { isOver, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { hasTicks, stepsWhere, timeAt, type TimelineOutline } from "../timeline/index/steps.ts";
 
 /** The role spans and stalls of all lanes. */
@@ -35,9 +36,8 @@ export function buildRoleSpans(timeline: TimelineOutline): RoleSpans {
       starts.push(step);
       roles.push(role);
     };
-    for (const { run } of uptimes) {
-      for (const step of stepsWhere(timeline, run)) begin(step, timeline.columns.role[step - 1]);
-      if (isOver(timeline, run)) begin(run.last, ABSENT);
+    for (const [step, role] of timeline.disruptions ? statedRoles(timeline, node) : inferredRoles(timeline, uptimes)) {
+      begin(step, role);
     }
     const stalls = uptimes.flatMap(({ stalls }) => stalls).filter((stall) => lengthOf(stall) > MIN_DRAWN_MS);
     return { starts, roles, silences: stalls.map(({ first, last }) => [first, last] as const) };
@@ -47,6 +47,24 @@ export function buildRoleSpans(timeline: TimelineOutline): RoleSpans {
     roles: lanes.map(({ roles }) => roles),
     silences: lanes.map(({ silences }) => silences),
   };
+}
+
+type RoleFrom = readonly [step: number, role: number];
+
+function* inferredRoles(timeline: TimelineOutline, uptimes: readonly Uptime[]): Generator<RoleFrom> {
+  for (const { run } of uptimes) {
+    for (const step of stepsWhere(timeline, run)) yield [step, timeline.columns.role[step - 1]];
+    if (isOver(timeline, run)) yield [run.last, ABSENT];
+  }
+}
+
+function statedRoles(timeline: TimelineOutline, node: NodeId): readonly RoleFrom[] {
+  const steps = Array.from(stepsWhere(timeline, { node }), (step): RoleFrom => [step, timeline.columns.role[step - 1]]);
+  const changes = (timeline.disruptions ?? []).flatMap((one): readonly RoleFrom[] => {
+    if (!("node" in one) || one.node !== node) return [];
+    return [[one.after, one.type === "stop" ? ABSENT : ROLE_NAMES.code("follower")]];
+  });
+  return [...steps, ...changes].sort(([a], [b]) => a - b);
 }
 
 /** A node's role at a step. It still counts as running at the last step of a run. */

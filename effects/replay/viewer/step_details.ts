@@ -12,7 +12,6 @@ import {
   describeConfiguration,
   describeEffect,
   describeMessage,
-  describeNoVote,
   describeOwnStatus,
   describeReason,
   many,
@@ -20,6 +19,10 @@ import {
   positions,
   roleInWords,
 } from "../common/describe.ts";
+import { describeVote, isVoteRequest } from "../common/describe_vote.ts";
+import { stoppedBy } from "../common/disruption.ts";
+import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
+import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import { isOver, latestRun } from "../timeline/index/runs.ts";
 import { isPromised } from "../../../core/lease.ts";
 
@@ -40,9 +43,11 @@ export interface StepDetails {
   readonly cause: number | null;
   /** Why role, term or leader changed; null if they did not. */
   readonly reason: string | null;
+  /** How the node answers a vote request, and why; null for any other input. */
+  readonly vote: string | null;
   /** One line per state change. */
   readonly changes: readonly string[];
-  /** One line per effect, after the reason for a withheld vote. */
+  /** One line per effect. */
   readonly effects: readonly string[];
   /** The outcomes of the messages that the step sent. */
   readonly deliveries: readonly SentMessageView[];
@@ -67,6 +72,8 @@ export interface NodeView {
   readonly id: NodeId;
   /** Whether the node is running. A stopped node shows its last state. */
   readonly running: boolean;
+  /** Set if no recording shows the node at this time. Its other fields are then from another time. */
+  readonly isUnrecorded?: true;
   readonly role: RoleName;
   readonly term: number;
   readonly vote: NodeId | null;
@@ -124,11 +131,12 @@ export function logWindow(nodes: Iterable<Node>, max: number): LogWindow {
 export function stepDetails(timeline: Timeline, number: number, entries: number): StepDetails {
   const states = timeline.state(number);
   const window = logWindow(states.values(), entries);
-  if (number === 0) return initialDetails(states, window);
+  if (number === 0) return initialDetails(timeline, states, window);
   const step = timeline.step(number);
   const [before, after] = [timeline.before(number), timeline.after(number)];
   const changed = changedFields(before, after);
   const marked = markedEntries(before, after, window);
+  const unrecorded = unrecordedDuring(timeline, number, number);
   return {
     number,
     node: step.node,
@@ -139,22 +147,17 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
     contents: describeEntries(step.message),
     cause: step.cause,
     reason: reasonOf(step),
+    vote: isVoteRequest(step.message) ? `Node ${step.node} ${describeVote(before, step.message, step.outbox)}.` : null,
     changes: describeChanges(before, after),
-    effects: [...describeWithheldVote(before, step), ...step.outbox.map(describeEffect)],
+    effects: step.outbox.map(describeEffect),
     deliveries: step.deliveries.map((delivery) => sentMessageViews(step.node, delivery)),
     window,
     nodes: [...states.values()].map((node) => ({
       ...node.id === step.node ? nodeView(node, window, changed, marked) : nodeView(node, window),
       running: isRunning(timeline, node.id, number),
+      ...unrecorded.some((period) => period.node === node.id) && { running: false, isUnrecorded: true },
     })),
   };
-}
-
-function describeWithheldVote(voter: Node, { message, outbox }: TimelineStep): readonly string[] {
-  const isRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
-  const why = isRequest ? describeNoVote(voter, message) : null;
-  if (why === null) return [];
-  return [`${outbox.length === 0 ? "ignore the request" : "refuse the vote"}, because ${why}`];
 }
 
 /** The maximum number of entries described per message, and of characters per entry. */
@@ -180,11 +183,12 @@ function sentMessageViews(node: NodeId, { fate, ignored, message, received, to }
 }
 
 function isRunning(timeline: Timeline, node: NodeId, number: number): boolean {
+  if (timeline.disruptions !== undefined) return !stoppedBy(disruptionsUpTo(timeline, number)).has(node);
   const run = latestRun(timeline, node, number);
   return run === undefined || number <= run.last || !isOver(timeline, run);
 }
 
-function initialDetails(states: ReadonlyMap<NodeId, Node>, window: LogWindow): StepDetails {
+function initialDetails(timeline: Timeline, states: ReadonlyMap<NodeId, Node>, window: LogWindow): StepDetails {
   return {
     number: 0,
     node: 0,
@@ -195,11 +199,15 @@ function initialDetails(states: ReadonlyMap<NodeId, Node>, window: LogWindow): S
     contents: [],
     cause: null,
     reason: null,
+    vote: null,
     changes: [],
     effects: [],
     deliveries: [],
     window,
-    nodes: [...states.values()].map((node) => nodeView(node, window)),
+    nodes: [...states.values()].map((node) => ({
+      ...nodeView(node, window),
+      running: isRunning(timeline, node.id, 0),
+    })),
   };
 }
 

@@ -155,7 +155,7 @@ test("an ambiguous time of day needs a date, and undated recordings take seconds
 landingTest("explain --client-error finds a request by its error message or log line", async () => {
   await withLog(async (path) => {
     const found = '00:46:16.079 index 2: "SET k41 a". It was committed after 0 ms.';
-    const byIndex = "00:46:16.079 index 2: a command of 9 bytes. It was committed after 0 ms.";
+    const byIndex = '00:46:16.079 index 2: the command "SET k41 a". It was committed after 0 ms.';
     const texts: readonly (readonly [string, string])[] = [
       ["2026-12-18 00:46:17,586 ERROR SET k41 failed after 1507 ms: timeout", found],
       ['[18/Dec/2026:01:46:17 +0100] "PUT /kv/k41 HTTP/1.1" 504', found],

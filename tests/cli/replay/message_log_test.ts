@@ -47,9 +47,9 @@ test("replay shows the replies and changes for each line of a handwritten log", 
     assertStringIncludes(
       (await run("replay", log)).out,
       `  Line by line:
-    line 2: node 2 gets RequestVote and sends RequestVoteResponse to 1, term 1, granted
+    line 2: node 2 gets RequestVote and sends RequestVoteResponse to 1, term 1, granted: it has not voted in term 1, and node 1's log (0/0) is at least as up to date as its own (0/0)
       term 0 → 1, vote none → 1
-    line 3: node 2 gets RequestVote and sends RequestVoteResponse to 3, term 1, refused: it has voted for 1
+    line 3: node 2 gets RequestVote and sends RequestVoteResponse to 3, term 1, refused: it has voted for node 1 in term 1
   At the end`,
     );
   });

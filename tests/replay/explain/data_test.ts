@@ -4,7 +4,8 @@ import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Message, proposal } from "../../../core/mod.ts";
 import { describeEntry } from "../../../effects/replay/explain/describe_entry.ts";
-import { describeKvData, kvRequestIn, quoted } from "../../../effects/replay/explain/kv_data.ts";
+import { quoted } from "../../../effects/replay/common/quoted.ts";
+import { describeKvData, kvRequestIn } from "../../../effects/replay/explain/kv_data.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
@@ -127,7 +128,8 @@ Deno.test("unrecorded payloads are flagged, and a custom describer takes precede
     describeEntry(proposal(new LeftOut(12, O.none))),
     "a command of 12 bytes (payload not recorded)",
   );
-  assertEquals(describeEntry(proposal(bytes("hello"))), "a command of 5 bytes");
+  assertEquals(describeEntry(proposal(bytes("hello"))), 'the command "hello"');
+  assertEquals(describeEntry(proposal(bytes("\xffhi\x01"))), "a command of 5 bytes");
   const describe = (data: Bytes): string => `say ${new TextDecoder().decode(data)}`;
   assertEquals(describeEntry(proposal(bytes("hello")), { describe }), "say hello");
 });

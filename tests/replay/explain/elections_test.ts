@@ -1,7 +1,7 @@
 /** Explaining elections: ignored vote requests, failed pre-votes and leader crashes. */
 import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/assert";
 import type { RequestPreVote } from "../../../core/mod.ts";
-import { whyVoteIgnored } from "../../../effects/replay/common/describe.ts";
+import { reasonForVote } from "../../../effects/replay/common/describe_vote.ts";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { describeRunEnd } from "../../../effects/replay/explain/describe_delivery.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";
@@ -22,8 +22,8 @@ Deno.test("explains why a leader and its follower ignore a vote request", async 
     last: leader.log.last,
     transfer: false,
   };
-  assertEquals(whyVoteIgnored(leader, question), "it is the leader and recently heard from a majority");
-  const heard = (electionElapsed: number): string => whyVoteIgnored({ ...follower, electionElapsed }, question);
+  assertEquals(reasonForVote(leader, question), "it is the leader and recently heard from a majority");
+  const heard = (electionElapsed: number): string => reasonForVote({ ...follower, electionElapsed }, question);
   assertEquals(heard(0), "it has heard from leader 1 just before, within the election timeout");
   assertEquals(heard(1), "it has heard from leader 1 1 tick before, within the election timeout");
   assertEquals(heard(2), "it has heard from leader 1 2 ticks before, within the election timeout");

@@ -40,6 +40,8 @@ At the end node 2 leads, in term 2.
 Term 1
   Node 1 campaigns in step 1 (at 02:00:00.001): its host asked it to campaign. Its log ends at 0/0.
     Nodes 2 and 3 vote for it (received in steps 5 and 6).
+      Node 2 agrees in step 3: it has not voted in term 1, and node 1's log (0/0) is at least as up to date as its own (0/0).
+      Node 3 agrees in step 4: it has not voted in term 1, and node 1's log (0/0) is at least as up to date as its own (0/0).
   Node 1 leads term 1 from step 5 on (at 02:00:00.005).
   It leads until step 122 (at 02:00:00.122): a Heartbeat from 2 has a higher term.
 Term 2
@@ -47,6 +49,7 @@ Term 2
     It had last heard from leader 1 in step 49: 16 steps, 0.016 s before.
     4 messages that leader 1 sent to it meanwhile never arrived (steps 55, 56, 61 and 64).
     Node 3 votes for it (received in step 75).
+      Node 3 agrees in step 71: it has not voted in term 2, and node 2's log (3/1) is at least as up to date as its own (3/1).
     The request never reached node 1.
   Node 2 leads term 2 from step 75 on (at 02:00:00.075).
     Node 1 believed that it still led term 1, and did so until step 122.
@@ -65,6 +68,7 @@ Term 2
     It had last heard from leader 1 in step 49: 10 steps, 0.010 s before.
     Leader 1 stopped abruptly after step 54: it crashed, or its recording ends.
     Node 3 votes for it (received in step 67).
+      Node 3 agrees in step 64: it has not voted in term 2, and node 2's log (3/1) is at least as up to date as its own (3/1).
     What node 1 said is not known: its recording does not cover that time.
   Node 2 leads term 2 from step 67 on (at 02:00:00.067).
     There had been no leader since step 54, when leader 1 of term 1 stopped leading: 13 steps, 0.013 s.
@@ -80,8 +84,8 @@ Deno.test("a rejected candidate: reports who refused and why", async () => {
     `
 Term 2
   Node 3 campaigns in step 31 (at 02:00:00.031): its host asked it to campaign. Its log ends at 1/1.
-    Node 1 refuses in step 34: the candidate's log is behind its own: it ends at 1/1, its own at 2/1.
-    Node 2 refuses in step 35: the candidate's log is behind its own: it ends at 1/1, its own at 2/1.
+    Node 1 refuses in step 34: node 3's log (1/1) is less up to date than its own (2/1).
+    Node 2 refuses in step 35: node 3's log (1/1) is less up to date than its own (2/1).
     It gives up in step 37: a majority has refused.
   No node led term 2.
 `,
@@ -228,7 +232,7 @@ Deno.test("a step explains a refused vote and a stale term", async () => {
   const refusing = explainStep(behind, 34);
   assertStringIncludes(
     text(refusing),
-    "It refuses its vote, because the candidate's log is behind its own: it ends at 1/1, its own at 2/1.",
+    "It refuses to vote for node 3 in term 2, because node 3's log (1/1) is less up to date than its own (2/1).",
   );
   assertStringIncludes(text(refusing), "Node 3 sent it in step 31.");
   assertArrayIncludes(refusing.flatMap(({ steps }) => steps), [31]);

@@ -3,7 +3,7 @@ import { NO_BYTES } from "../../../core/entry.ts";
 import { NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { Node } from "../../../effects/replay/message_log/formats/native/node.ts";
-import { describeNoVote } from "../../../effects/replay/common/describe.ts";
+import { reasonForVote } from "../../../effects/replay/common/describe_vote.ts";
 import { readNode, writeNode } from "../../../effects/wire/node.ts";
 import { decode } from "../../../effects/wire/reader.ts";
 import { encode } from "../../../effects/wire/writer.ts";
@@ -25,10 +25,10 @@ Deno.test("an ignored vote request is explained by the rule that applied", () =>
     transfer: false,
   } as const;
   const restarted = led().restart(2);
-  assertStringIncludes(describeNoVote(restarted.node(2), request) ?? "", "not to vote for another 900 ms");
+  assertStringIncludes(reasonForVote(restarted.node(2), request), "not to vote for another 900 ms");
   const repaired = restarted.step(2, { type: "EntriesLost", last: { index: 4, term: 1 } });
   assertEquals(
-    describeNoVote(repaired.node(2), { ...request, transfer: true }),
+    reasonForVote(repaired.node(2), { ...request, transfer: true }),
     "it lost log entries up to 4/1 to corruption, and the candidate's log ends at 1/1",
   );
 });
@@ -54,9 +54,12 @@ Deno.test("explain and the viewer give the reason from a recording", async () =>
   const why = "because it lost log entries up to 40/7 to corruption";
   assertStringIncludes(
     linesOfSentences(explainStep(timeline, timeline.length)).join(" "),
-    `ignores the request, ${why}`,
+    `ignores the request to vote for node 2 in term 9, ${why}`,
   );
-  assertStringIncludes(stepDetails(timeline, timeline.length, 0).effects[0], `ignore the request, ${why}`);
+  assertStringIncludes(
+    stepDetails(timeline, timeline.length, 0).vote!,
+    `ignores the request to vote for node 2 in term 9, ${why}`,
+  );
 });
 
 Deno.test("the state of an early election survives the binary and the JSON encoding", () => {

@@ -6,6 +6,7 @@ import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { run } from "../../cli/replay/command_line.ts";
+import { memoryStorage } from "../../../mod.ts";
 import { Cluster, type Wishes } from "../../runtime/node/cluster.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
@@ -53,6 +54,16 @@ export class RecordedCluster extends Cluster {
   async crash(id: number): Promise<void> {
     this.stopRecording(id);
     await this.stop(id);
+    // The recorder was never closed, so only a copy of its files is unlocked for the next run.
+    const name = this.names.get(id) ?? `node-${id}`;
+    const copy = memoryDisk();
+    for (const file of diskFiles(this.recordings.get(name)!)) {
+      const target = copy.open(file.name, { create: true });
+      let at = 0;
+      for await (const chunk of file.chunks()) target.write(chunk, at), at += chunk.length;
+      target.close();
+    }
+    this.recordings.set(name, copy);
   }
 
   /** Ends all recordings at once, as copying them from running nodes does, and stops the nodes. */
@@ -89,4 +100,11 @@ export async function explained(
   );
   assertEquals(code, 0, err);
   return out;
+}
+
+/** Runs an empty, unrecorded node in the place of `id`, until the other empty founders have met it. */
+export async function standInFor(cluster: Cluster, id: number): Promise<void> {
+  await Cluster.prototype.start.call(cluster, id, { storage: memoryStorage() });
+  await cluster.met();
+  await cluster.stop(id);
 }

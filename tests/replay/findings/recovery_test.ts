@@ -6,6 +6,7 @@ import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts"
 import { orThrow } from "../../../effects/base/problem.ts";
 import { RunRecording } from "../../../effects/testing/sim/batch/recording.ts";
 import { Cluster } from "../../runtime/node/cluster.ts";
+import { standInFor } from "./recorded.ts";
 import { findingsWith, timelineWith } from "./simulated.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -34,6 +35,7 @@ landingTest("wiped nodes that bootstrap again are a second cluster, and recover 
   recording.begin(cluster.clock);
   const run = async (ids: readonly number[]): Promise<void> => {
     for (const id of ids) await cluster.start(id, { recorder: recording.recorder(id) });
+    if (ids.length === 2) await standInFor(cluster, 1);
     await cluster.clock.advance(6_000);
   };
   await run([1, 2, 3]);

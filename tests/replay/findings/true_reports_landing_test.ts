@@ -11,7 +11,8 @@ import { describeFinding } from "../../../effects/runtime/findings/describe_find
 import { orThrow } from "../../../effects/base/problem.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
-import { explained, RecordedCluster } from "./recorded.ts";
+import { Cluster } from "../../runtime/node/cluster.ts";
+import { explained, RecordedCluster, standInFor } from "./recorded.ts";
 import { releaseTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
@@ -60,6 +61,7 @@ for (const isRecordingKept of [true, false]) {
       if (!isRecordingKept) cluster.recordings.delete(`node-${id}`);
       await cluster.start(id);
     }
+    await standInFor(cluster, 1);
     await cluster.clock.advance(4_000);
     await cluster.start(1);
     await cluster.clock.advance(5_000);
@@ -74,6 +76,9 @@ for (const isRecordingKept of [true, false]) {
 test("a node is not called down before its first run or after its last, when it may wait in discovery", async () => {
   const cluster = new RecordedCluster(3);
   for (const id of [1, 2]) await cluster.start(id);
+  await Cluster.prototype.start.call(cluster, 3); // without a recording
+  await cluster.met();
+  await cluster.stop(3);
   await cluster.leader();
   await cluster.start(3);
   await cluster.clock.advance(2_000);
@@ -120,7 +125,7 @@ releaseTest("a disk that is still nearly full has a next step", async () => {
 
 test("a promise that holds back a campaign is named", async () => {
   for (
-    const [waitMs, expected] of [[2_500, /does not campaign.*promised/], [5_000, /had expired.*promised/]] as const
+    const [waitMs, expected] of [[2_500, /does not campaign.*promised/], [6_500, /had expired.*promised/]] as const
   ) {
     const cluster = await new RecordedCluster(3).led((id) => id === 2 ? { electionMs: 5_000 } : {});
     for (const id of [3, 2, 1]) await cluster.stop(id);

@@ -4,9 +4,11 @@ import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { LogFold } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import { LogSummary } from "../../../effects/replay/message_log/report/log_summary.ts";
-import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog, foldLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { LogReader } from "../../../effects/replay/message_log/formats/native/log_reader.ts";
+import { markShell } from "../../../effects/json/shell_marks.ts";
 import { left, right } from "../../support/either.ts";
+import { emptyNode } from "./processes.ts";
 
 const HEADER = { nodes: [1, 2, 3] };
 const ELECTION = [
@@ -113,8 +115,8 @@ describe("the fold", () => {
     const header = { nodes: [1, { id: 2, term: 2, log: ["a"] }, 3], options: { preVote: true } };
     const request = { from: 1, to: 2, term: 3 };
     const reasons: readonly (readonly [object, string])[] = [
-      [{ ...request, type: "RequestVote" }, "refused: the candidate's log is behind its own"],
-      [{ ...request, type: "RequestPreVote" }, "refused: the candidate's log is behind its own"],
+      [{ ...request, type: "RequestVote" }, "refused: node 1's log (0/0) is less up to date than its own (1/2)"],
+      [{ ...request, type: "RequestPreVote" }, "refused: node 1's log (0/0) is less up to date than its own (1/2)"],
       [{ ...request, type: "RequestPreVote", term: 1 }, "refused: it is already in term 2"],
       [APPEND, ": it is already in term 2"],
       [{ ...APPEND, term: 3, prevLogIndex: 4, prevLogTerm: 3 }, ": prevLogIndex is 4, but its log ends at index 1"],
@@ -163,4 +165,19 @@ Deno.test("a harmless difference does not hide a later false acknowledgement", (
   assertStringIncludes(notes, "Its entries match the leader's log");
   assertStringIncludes(notes, "Line 3 has the opposite of the reducer's answer");
   assertStringIncludes(notes, "success true instead of false");
+});
+
+Deno.test("terms and indexes may be quoted", () => {
+  const quoted = logOf(...ELECTION, { ...APPEND, entries: ["1"] }).replaceAll(/:(\d+)/g, ':"$1"');
+  assertEquals(foldLog(quoted), foldLog(logOf(...ELECTION, { ...APPEND, entries: ["1"] })));
+  assertEquals(right(foldLog(quoted)).get(1)?.role, "leader");
+});
+
+Deno.test("a shell's numbered lines are complete as an indented array", () => {
+  const log = recordLog({ numbered: true });
+  const node = emptyNode(1);
+  log.step({ ...node, options: markShell({ ...node.options }, "startHost") }, { type: "Campaign" });
+  const array = JSON.stringify(log.lines.map((line) => JSON.parse(line)), null, 2);
+  assertStringIncludes(array, '"host": "startHost"');
+  assertEquals(right(checkLog(array)).verdict, "passed");
 });

@@ -9,6 +9,8 @@ import type { Reducer } from "../../../effects/replay/recording/run.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { type NodeRun, recordOn, singleNodeRun } from "./node_runs.ts";
+import { fileStorage, replicate, systemClock } from "../../../mod.ts";
+import { simulatedWorld } from "../../runtime/replicate/world.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
 
@@ -211,8 +213,8 @@ test("a corrupt recording is reported with file and position, and exit code 2", 
     assert(/^error: .*\/one\/00000002\.recording at byte \d+: /.test(err), err);
     await Deno.remove(path);
     const missing = await run(replayRecordings, [folder], {});
-    assertEquals(missing.code, 2);
-    assert(/00000003\.recording at byte 8: segment 2 is missing/.test(missing.err), missing.err);
+    assertEquals(missing.code, 1);
+    assert(/1 file is missing between the others/.test(missing.out), missing.out);
   });
 });
 
@@ -235,6 +237,17 @@ test("a path without a recording is an error", async () => {
       assertStringIncludes(err, `error: ${folder}/${name}: ${message}`);
     }
   });
+});
+
+test("a data directory is named as such, with the way to its commands", async () => {
+  const folder = tempDirectory();
+  const { options } = simulatedWorld(1);
+  const storage = fileStorage(`${folder}/raft`);
+  const store = await replicate({ ...options(1), storage, clock: systemClock }, (sum: number) => sum, 0);
+  await store.close();
+  const { code, err } = await run(replayRecordings, [folder], {});
+  assertEquals(code, 2);
+  assert(/raft: this is a node's data directory.*readHistory/.test(err), err);
 });
 
 test("recordings are detected by content, not by name", async () => {
@@ -261,7 +274,7 @@ test("segments passed individually form one recording, in the given order", asyn
     assertStringIncludes(out, `${folder}/one: node 1, 1 run`);
     const reversed = await run(replayRecordings, segments.toReversed(), {});
     assertEquals(reversed.code, 2);
-    assertStringIncludes(reversed.err, "segment 4 is missing");
+    assertStringIncludes(reversed.err, "the segments are out of order");
   });
 });
 

@@ -118,11 +118,11 @@ landingTest("a flipped bit is reported with file and offset", async () => {
   }
 });
 
-Deno.test("a missing segment is an error", async () => {
+Deno.test("the segment after a missing one says so, and the replay continues there", async () => {
   for (let missing = 1; missing < SEGMENTS.length - 1; missing++) {
-    const left = SEGMENTS.filter((_, i) => i !== missing).map(({ file }) => file);
-    const next = `0000000${missing + 2}.recording`;
-    await assertFails(left, new RegExp(`^${next} at byte 8: segment ${missing + 1} is missing`));
+    const records = await read(SEGMENTS.toSpliced(missing, 1).map(({ file }) => file));
+    const marked = records.flatMap(({ record }) => record.type === "Segment" && record.missing ? record.sequence : []);
+    assertEquals([marked, (await replayRecords([records])).differences], [[missing + 2], []]);
   }
 });
 
@@ -134,9 +134,9 @@ Deno.test("a recording is readable after its oldest segments were deleted", asyn
 
 Deno.test("reordered or duplicated segments are an error", async () => {
   const [a, b, c] = SEGMENTS.map(({ file }) => file);
-  await assertFails([a, c, b], /^00000003\.recording at byte 8: segment 2 is missing/);
-  await assertFails([b, a, c], /^00000001\.recording at byte 8: segment 3 is missing/);
-  await assertFails([a, b, b, c], /^00000002\.recording at byte 8: segment 3 is missing/);
+  await assertFails([a, c, b], /^00000002\.recording at byte 8: the segments are out of order: this is 2, after 3/);
+  await assertFails([b, a, c], /^00000001\.recording at byte 8: the segments are out of order/);
+  await assertFails([a, b, b, c], /^00000002\.recording at byte 8: the segments are out of order/);
 });
 
 Deno.test("a renamed segment is an error", async () => {

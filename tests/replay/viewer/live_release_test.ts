@@ -1,8 +1,9 @@
 /** The viewer of a live cluster. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertNotMatch } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { freeAddresses } from "../../support/ports.ts";
 import { inBrowser } from "./browser.ts";
+import { useCurrentBuild } from "./current_page.ts";
 import { spawnProcess } from "../../support/process.ts";
 import { inFolder } from "../../support/directory.ts";
 
@@ -121,4 +122,64 @@ Deno.test(inBrowser(
         await (second ?? first).kill();
       }
     }),
+));
+
+/** Runs `start` without `--json`, and collects all that it prints. */
+function startInTerminal(data: string): { next(pattern: RegExp): Promise<RegExpExecArray> } & AsyncDisposable {
+  const port = freeAddresses(1)[0].split(":")[1];
+  const commandLine = ["run", "--allow-all", "--no-check", CLI, "start", "--data", data, "--port", port];
+  const child = spawnProcess(Deno.execPath(), commandLine, { stdout: "piped", stderr: "piped", detached: true });
+  let text = "";
+  const reading = Promise.all([child.stdout, child.stderr].map(async (stream) => {
+    for await (const chunk of stream.pipeThrough(new TextDecoderStream())) text += chunk;
+  }));
+  return {
+    async next(pattern) {
+      for (let tries = 0; tries < 600 && !pattern.test(text); tries++) await new Promise((go) => setTimeout(go, 100));
+      const match = pattern.exec(text);
+      assert(match !== null, text);
+      text = text.replace(match[0], "");
+      return match;
+    },
+    async [Symbol.asyncDispose]() {
+      Deno.kill(-child.pid, "SIGKILL");
+      await Promise.all([child.status, reading]);
+    },
+  };
+}
+
+Deno.test(inBrowser(
+  "start leads to the status page, and both pages report three killed leaders and no lost quorum",
+  (page) =>
+    inFolder(async (folder) => {
+      await using terminal = startInTerminal(folder);
+      const [, status] = await terminal.next(/Status page: +(\S+)/);
+      const [, viewer] = await terminal.next(/Live view: +(\S+)/);
+      const pids = new Map<string, number>();
+      let leader = "";
+      for (const _ of [1, 2, 3]) {
+        const [, id, pid, leads] = await terminal.next(/node (\d) .* pid (\d+)( +\(leads\))?/);
+        pids.set(id, Number(pid));
+        if (leads !== undefined) leader = id;
+      }
+      for (const _ of [1, 2, 3]) {
+        Deno.kill(pids.get(leader)!, "SIGKILL");
+        const [, id, pid] = await terminal.next(/Node (\d) is running again, with pid (\d+)/);
+        pids.set(id, Number(pid));
+        [, leader] = await terminal.next(/Node (\d) leads now/);
+        await page.goto(status);
+        await page.getByText("3 of 3 voters up").waitFor();
+        assertNotMatch(await page.locator("main").innerText(), /not storing/);
+      }
+      await page.locator(".recent li", { hasText: /crashed/ }).first().waitFor();
+      await page.getByRole("link", { name: "node 3" }).click();
+      await page.getByRole("heading", { name: "Recent elections and outages" }).waitFor();
+
+      await useCurrentBuild(page);
+      await page.goto(viewer);
+      await page.getByRole("banner").getByText(/3 nodes, live$/).waitFor();
+      await page.getByText(/crashes/).nth(2).waitFor({ state: "attached" });
+      assertNotMatch(await page.locator("body").innerText(), /No quorum|no leader (since|from)|stalled/i);
+    }),
+  { opensViewer: false },
 ));

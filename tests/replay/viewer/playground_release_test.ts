@@ -1,11 +1,11 @@
 /** The playground and dropped logs, in a real browser. */
-import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { findings } from "./accessibility.ts";
 import { inBrowser } from "./browser.ts";
 import { currentFile } from "./current_page.ts";
-import { openDemoPage, press, until, waitForStep } from "./demo_page.ts";
+import { openDemoPage, press, search, until, waitForStep } from "./demo_page.ts";
 
 const TWO_LEADERS = [
   "msg_type:MsgHeartbeat to:3 from:1 term:1",
@@ -121,6 +121,9 @@ Deno.test(
         await waitForStep(page, 1);
         await drop(page, "not a log");
         assertStringIncludes(await page.getByRole("alert").innerText(), "TinyKV");
+        assertNotMatch(await page.getByRole("alert").innerText(), /[{}]/);
+        await page.keyboard.press("ArrowRight");
+        await waitForStep(page, 2);
         await drop(page, TWO_LEADERS);
         await page.locator(".safety summary", { hasText: "Line 3" }).first().waitFor();
         await page.locator(".step .message", { hasText: "Heartbeat from 2" }).waitFor();
@@ -129,8 +132,73 @@ Deno.test(
         await page.getByRole("link", { name: "Line 1" }).first().click();
         await page.locator(".step .message", { hasText: "Heartbeat from 1" }).waitFor();
         assertEquals(await findings(page), []);
+        await page.reload();
+        await page.getByText(/This page showed dropped\.log/).waitFor();
+        await drop(page, TWO_LEADERS);
+        await page.locator(".safety summary", { hasText: "Line 3" }).first().waitFor();
       }),
   ),
+);
+
+Deno.test(inBrowser("a reload, the back button and a link restore the run, and it continues", async (page) => {
+  await openPaused(page, "three");
+  await press(page, "2", "t", "d", "ArrowRight", "ArrowRight");
+  await button(page, "Node 2, leader, term 1").waitFor();
+  await page.getByLabel("Command").fill("   ");
+  await press(page, "Enter");
+  await page.getByLabel("Command").fill("a&b, é:#1");
+  await press(page, "Enter", "s");
+  const [link, log] = [page.url(), await save(page, "Save message log")];
+  assertEquals(log.match(/"Propose"/g)?.length, 1);
+  const isRestored = async (): Promise<void> => {
+    await button(page, "Node 2, down, term 1").waitFor();
+    assertEquals(await save(page, "Save message log"), log);
+  };
+  await page.reload();
+  await isRestored();
+  await button(page, "Split vote").click();
+  await button(page, /^Node 5/).waitFor();
+  await page.goBack();
+  await isRestored();
+  await button(page, "Replay").click();
+  await page.goBack();
+  await isRestored();
+  await page.goto("about:blank");
+  await page.goto(link);
+  await isRestored();
+  await page.getByLabel("Speed").selectOption("8");
+  await page.getByLabel("Command").fill("next");
+  await press(page, "Enter", "Space");
+  await button(page, /^Node [13], leader/).waitFor();
+
+  await page.goto(link.replace("run=", "run=%3Cb%3E,"));
+  assertStringIncludes(await page.getByRole("alert").innerText(), "This link cannot be opened");
+}));
+
+Deno.test(
+  inBrowser("a saved run opens with its stopped node, its command and the same words for a vote", async (page) => {
+    await openPaused(page, "five");
+    await drop(page, await save(page, "Save message log"));
+    await page.getByText("0 steps of 5 nodes").waitFor();
+
+    await openPaused(page, "five&run=campaign:1,tick:12,propose:1:greeting,tick:12,crash:1,campaign:2,tick:10");
+    const vote =
+      "Node 3 votes for node 2 in term 2, because it has not voted in term 2, and node 2's log (2/1) is at " +
+      "least as up to date as its own (2/1).";
+    await explained(page, vote);
+    const cell = page.locator(".entry small", { hasText: "greeting" }).first();
+    assertEquals(await cell.evaluate((text) => text.scrollWidth - text.clientWidth), 0);
+    await drop(page, await save(page, "Save message log"));
+    await page.getByRole("option", { name: /Node 1 stops/ }).waitFor();
+    await press(page, "End");
+    await until(async () =>
+      `${await page.locator(".states .role").allTextContents()}` === "down,leader,follower,follower,follower"
+    );
+    await search(page, "node 3 term 2 RequestVote");
+    await page.locator(".step").getByText(vote).waitFor();
+    await search(page, "Propose");
+    await page.locator(".step").getByText('the command "greeting"').waitFor();
+  }),
 );
 
 for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {

@@ -26,7 +26,10 @@ describe("playground presets do what their captions say", () => {
     }
     assertEquals(resolved.node(resolved.leader()).term, 3);
     assertEquals(resolved.leader(), split.tickUntil((c) => c.inFlight().length > 0).inFlight()[0].message.from);
-    assertStringIncludes(text, "Node 4 refuses to vote for node 2: it already voted for node 5");
+    assertStringIncludes(
+      text,
+      "Node 4 refuses to vote for node 2 in term 2, because it has voted for node 5 in term 2.",
+    );
   });
 
   it("stale leader", () => {
@@ -51,13 +54,17 @@ describe("playground presets do what their captions say", () => {
   it("Figure 8, with both endings", () => {
     const { ends, text } = play("figure-8");
     assertEquals(ends.map((cluster) => logs(cluster).join(" ")), [
-      "12 12 1 1 1",
-      "12 12 1 1 13",
-      "124 124 12 1 13",
-      "124 135 135 135 135",
+      "122 122 1 1 1",
+      "122 122 1 1 133",
+      "1224 1224 122 1 133",
+      "1224 1335 1335 1335 1335",
     ]);
-    assertEquals([ends[2].node(1).commit, ends[2].tick(6).node(1).commit], [1, 3]);
-    assertMatch(text, /node 3 matches up to index 2, but may not commit/);
+    assertEquals([ends[2].node(1).commit, ends[3].applied(3)], [1, ["x=2"]]);
+    assertMatch(text, /node 3 matches up to index 3, but may not commit/);
+    const other = play("figure-8e");
+    assertEquals(other.ends.slice(0, 3).map(logs), ends.slice(0, 3).map(logs));
+    assertEquals([other.ends[3].applied(1), other.ends[4].leaders(), other.ends[4].node(5).term], [["x=1"], [], 5]);
+    assertStringIncludes(other.text, "because node 5's log (3/3) is less up to date than its own (4/4).");
   });
 });
 

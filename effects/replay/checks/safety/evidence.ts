@@ -1,6 +1,8 @@
 // The state of the safety checker: what the messages so far prove about each term, node and link.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
+import { decodeOrThrow, type OptionTable } from "../../../base/options/decode.ts";
+import { arrayOf, BOOLEAN, NON_NEGATIVE_INTEGER } from "../../../base/options/types.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import { type EntryTable, NO_ENTRY_FACTS } from "./entry_table.ts";
@@ -22,6 +24,15 @@ export interface SafetyAssumptions {
    */
   readonly restarted?: readonly NodeId[];
 }
+
+const NODE_IDS = arrayOf(NON_NEGATIVE_INTEGER, "an array of node ids");
+
+const ASSUMPTIONS: OptionTable<SafetyAssumptions> = {
+  complete: BOOLEAN,
+  voters: NODE_IDS,
+  exactTerms: BOOLEAN,
+  restarted: NODE_IDS,
+};
 
 /** The immutable state of the safety checker. Its fields are internal. */
 export interface Evidence {
@@ -148,9 +159,8 @@ const NO_NODE: NodeFacts = {
 const NO_LINK: LinkFacts = { voteRequests: [], appends: [] };
 
 /** Returns the checker's state before the first message. */
-export function initialEvidence(
-  { complete = false, exactTerms = false, restarted = [], voters = [] }: SafetyAssumptions = {},
-): Evidence {
+export function initialEvidence(given: SafetyAssumptions = {}): Evidence {
+  const { complete = false, exactTerms = false, restarted = [], voters = [] } = decodeOrThrow(given, ASSUMPTIONS);
   const assumptions = { complete, exactTerms, restarted, voters };
   return {
     assumptions,

@@ -1,6 +1,7 @@
 // What the check of a whole log takes and returns.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
+import type { LoggedDisruption } from "../../common/disruption.ts";
 import type { Events, Hint, LogGroup, NodeNames } from "../events/log_event.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";
@@ -93,6 +94,8 @@ export interface LogLines {
   readonly isJoined: boolean;
   /** Whether the lines of events may differ from those in the files, so that only `locate` gives the latter. */
   readonly isRenumbered: boolean;
+  /** Set if a single log has the whole run, and states what happened between the steps. */
+  readonly disruptions?: readonly LoggedDisruption[] | undefined;
 }
 
 export interface CheckedLog {

@@ -95,7 +95,8 @@ export type Happened =
   | { readonly kind: "step"; readonly step: TracedStep }
   /**
    * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
-   * after a step is always a restart. A repeated state is that of a running node, whose latest steps may be missing.
+   * after a step is always a restart, and so is one that follows a stop.
+   * A repeated state is that of a running node, whose latest steps may be missing.
    */
   | {
     readonly kind: "state";
@@ -103,6 +104,7 @@ export type Happened =
     readonly isInferred?: true;
     readonly isHandwritten?: true;
     readonly isRepeated?: true;
+    readonly followsStop?: true;
   }
   /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
   | { readonly kind: "sent"; readonly sent: PeerMessage; readonly isDropped?: true }

@@ -38,9 +38,10 @@ export type StateKind = "start" | "same" | "restart" | "jump";
 export type LoggedState = Extract<Happened, { readonly kind: "state" }>;
 
 /** `previous` is the result of the node's latest step, if it has taken one. */
-export function kindOfState(previous: Node | undefined, { isHandwritten, isRepeated, state }: LoggedState): StateKind {
+export function kindOfState(previous: Node | undefined, logged: LoggedState): StateKind {
+  const { followsStop, isHandwritten, isRepeated, state } = logged;
   if (previous === undefined) return "start";
-  if (isHandwritten) return "restart";
+  if (isHandwritten || followsStop) return "restart";
   if (isRepeated) return "jump";
   if (isEqual(previous, state)) return "same";
   return isJustStarted(state) ? "restart" : "jump";

@@ -9,15 +9,17 @@ import { countState, countStep, emptySummary, type RunSummary } from "../../reco
 import {
   addressed,
   describeMessage,
-  describeNoVote,
   describeObjection,
   describeRejection,
   describeRoleChange,
   position,
   roleInWords,
-  whyVoteIgnored,
 } from "../../common/describe.ts";
+import { describeVote, isVoteRequest, reasonForVote } from "../../common/describe_vote.ts";
+import { describeLinks, type LoggedDisruption } from "../../common/disruption.ts";
 import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { firstReplaced } from "../../checks/invariants/logs.ts";
+import { describeTextCommand } from "../../common/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";
 import type { LogEvent } from "../events/log_event.ts";
@@ -27,8 +29,9 @@ export interface NotableEvent {
   /** Set if several files were joined. */
   readonly file?: string;
   readonly line: number;
+  /** 0 for an event of the network. */
   readonly node: NodeId;
-  /** A verb phrase: `becomes leader in term 1, …`. */
+  /** A verb phrase: `becomes leader in term 1, …`. For the network, it is a whole clause. */
   readonly text: string;
 }
 
@@ -82,9 +85,14 @@ export class LogSummary {
   /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
   readonly #lines: LogStep[][] = [];
 
-  /** `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files. */
+  /** The disruptions that are not listed yet, the earliest last. Null unless the log has a whole run of a test cluster. */
+  readonly #disruptions: LoggedDisruption[] | null;
+  readonly #nodes = new Set<NodeId>();
+
+  /** `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files, and for disruptions. */
   constructor(lines?: LogLines) {
     this.#joined = lines?.isRenumbered ? lines : null;
+    this.#disruptions = lines?.disruptions?.toReversed() ?? null;
   }
 
   get fold(): readonly FoldedLine[] {
@@ -93,6 +101,7 @@ export class LogSummary {
 
   /** Elections and commits, in order. */
   get events(): EventSample {
+    this.#noteDisruptions(Infinity);
     this.#flushCommits();
     return this.#sampleOf(this.#events);
   }
@@ -123,14 +132,15 @@ export class LogSummary {
 
   /** Counts a node start. */
   begin({ happened, line, node }: LogEvent): void {
+    this.#noteDisruptions(line);
     if (happened.kind !== "state" || happened.isInferred) return;
-    const kind = kindOfState(this.#stepped.get(node), happened);
+    this.#nodes.add(node);
+    const kind = happened.followsStop ? "restart" : kindOfState(this.#stepped.get(node), happened);
     if (kind === "restart" || kind === "jump") {
       this.counts[kind === "restart" ? "restarts" : "jumps"]++;
       const verb = kind === "restart" ? "restarts" : "continues in another state,";
       const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
-      this.#flushCommits();
-      this.#events.add({ line, node, text });
+      this.#note(line, node, text);
     }
     if (kind === "start" || kind === "restart") this.summary.runs++;
     countState(this.summary, happened.state);
@@ -155,6 +165,7 @@ export class LogSummary {
       // In an illustration, an objection only shows that the inferred state is wrong.
       if (isExact || effect.type === "RoleChanged") this.#noteEffect(effect, message, { line, node: after.id });
     }
+    if (this.#disruptions !== null) this.#noteDetails(step);
     const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
     if (why !== null) {
       this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
@@ -166,6 +177,31 @@ export class LogSummary {
     const last = after.commit;
     if (commit === undefined) this.#commits.set(after.id, { line, first, last, until: line });
     else Object.assign(commit, { last, until: line });
+  }
+
+  #noteDisruptions(before: number): void {
+    while ((this.#disruptions?.at(-1)?.line ?? Infinity) < before) {
+      const one = this.#disruptions?.pop();
+      if (one?.type === "stop") this.#note(one.line, one.node, "stops");
+      if (one?.type === "links") this.#note(one.line, 0, describeLinks(one.blocked, [...this.#nodes]));
+    }
+  }
+
+  /** The run of a test cluster is short, and its reader is often learning Raft, so it lists votes and entries too. */
+  #noteDetails({ after, before, line, message, outbox }: LogStep): void {
+    const note = (text: string): void => this.#note(line, after.id, text);
+    if (isVoteRequest(message) && outbox.length > 0) note(describeVote(before, message, outbox));
+    const replaced = message.type === "Append" ? firstReplaced(before.log, after.log) : 0;
+    if (replaced > 0) note(`overwrites its entry ${position(before.log.idAt(replaced))}`);
+    if (message.type !== "Propose" && message.type !== "ForwardedPropose") return;
+    for (const entry of after.log.slice(before.log.lastIndex + 1, after.log.lastIndex)) {
+      note(`appends ${describeTextCommand(entry.data) ?? "an entry"} at ${position(entry)}`);
+    }
+  }
+
+  #note(line: number, node: NodeId, text: string): void {
+    this.#flushCommits();
+    this.#events.add({ line, node, text });
   }
 
   #noteEffect(effect: Effect, message: Message, where: Omit<NotableEvent, "text">): void {
@@ -215,7 +251,7 @@ export function foldLine(steps: readonly LogStep[]): FoldedLine {
   for (const { outbox } of steps) {
     forEachSent(outbox, (one) => {
       if (!isFromPeer(one) || one.to === before.id) return;
-      const why = whyRefused(before, message, one);
+      const why = whyAnswered(before, message, one);
       sent.add(why === null ? addressed(one) : `${addressed(one)}: ${why}`);
     });
   }
@@ -225,11 +261,9 @@ export function foldLine(steps: readonly LogStep[]): FoldedLine {
   return { line, node: before.id, input: message.type, sent: [...sent], changes };
 }
 
-/** Why `response` refuses `request`. Null if it is not a refusal. */
-function whyRefused(before: Node, request: Message, response: PeerMessage): string | null {
-  if (request.type === "RequestVote" || request.type === "RequestPreVote") {
-    return "granted" in response && !response.granted ? describeNoVote(before, request) : null;
-  }
+/** Why `response` grants or refuses a vote, or rejects entries. Null for any other response. */
+function whyAnswered(before: Node, request: Message, response: PeerMessage): string | null {
+  if (isVoteRequest(request)) return "granted" in response ? reasonForVote(before, request) : null;
   if (response.type !== "AppendResponse" || !("from" in request)) return null;
   if (request.term > 0 && request.term < before.term) return `it is already in term ${before.term}`;
   if (request.type !== "Append" || O.isNone(response.hint)) return null;
@@ -244,7 +278,7 @@ function whyRefused(before: Node, request: Message, response: PeerMessage): stri
 function whyIgnored(before: Node, message: Message, after: Node): string | null {
   const { configuration, role, term } = before;
   if ("from" in message && message.from === message.to) return null;
-  if (message.type === "RequestVote" || message.type === "RequestPreVote") return whyVoteIgnored(before, message);
+  if (isVoteRequest(message)) return reasonForVote(before, message);
   if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
   if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
   const isRoutine = "from" in message

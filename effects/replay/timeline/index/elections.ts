@@ -6,7 +6,8 @@ import type { RoleChangeReason } from "../../../../core/outbox.ts";
 import { type WhyNoVote, whyNoVote } from "../../../../core/vote.ts";
 import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../common/binary_search.ts";
-import { describeNoVote, position, whyVoteIgnored } from "../../common/describe.ts";
+import { position } from "../../common/describe.ts";
+import { reasonForVote } from "../../common/describe_vote.ts";
 import type { Delivery, Timeline } from "../timeline.ts";
 import { nextRoleChange, type RoleChange, roleChangesOf } from "./leaders.ts";
 import { hasStopped, runAt } from "./runs.ts";
@@ -111,13 +112,13 @@ function responseTo(
   }
   if (received === null) return nothing;
   const before = timeline.before(received);
+  const why = reasonForVote(before, message);
   const whyType = O.toUndefined(whyNoVote(before, message))?.type;
   const response = timeline.step(received).deliveries.find((one) => one.to === from && isVoteResponse(one.message));
   if (response === undefined || !isVoteResponse(response.message)) {
-    return { ...nothing, why: whyVoteIgnored(before, message), whyType };
+    return { ...nothing, why, whyType };
   }
   const { granted } = response.message;
-  const why = granted ? "" : describeNoVote(before, message) ?? "";
   return { request, response, granted, heard: response.received, why, whyType };
 }
 

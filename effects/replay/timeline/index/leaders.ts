@@ -8,6 +8,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../common/binary_search.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
 import { hasStopped, runAt, unrecordedMembers } from "./runs.ts";
+import { unrecordedPeriodsOf } from "./unrecorded.ts";
 import { findStep, nodeAt, oncePerTimeline, type StepRange, stepsWhere, timeAt } from "./steps.ts";
 
 /** A change of a node's role, term or leader. */
@@ -52,7 +53,7 @@ export interface Leaders {
   readonly inferred: readonly InferredLeader[];
   /** The recorded and inferred leaders in ascending terms. A leader that was outdated when first known is left out. */
   readonly changes: readonly LeaderChange[];
-  /** Whether every member has a recording, so that a term without a known leader had none. */
+  /** Whether every member has a recording of each time in which it may have led, so that a term without a known leader had none. */
   readonly isComplete: boolean;
 }
 
@@ -101,7 +102,8 @@ export const leadersOf: (timeline: Timeline) => Leaders = oncePerTimeline((timel
     leaderships: own.map((sighting) => leadershipOf(timeline, sighting, own)),
     inferred: Array.from(others.values(), (ofTerm) => inferLeader(timeline, ofTerm)),
     changes: leaderChanges(timeline, sightings),
-    isComplete: unrecordedMembers(timeline).length === 0,
+    isComplete: unrecordedMembers(timeline).length === 0 &&
+      !unrecordedPeriodsOf(timeline).some(({ before, mayHaveLed }) => mayHaveLed && before > 1),
   };
 });
 

@@ -66,8 +66,8 @@ export function findNodeStep(timeline: Timeline, node: NodeId, step: number): nu
 }
 
 /** The last step that shows the node of its last recorded `run` alive. Its peers may hear it after its recording ends. */
-export function lastSignOfLife({ evidence }: TimelineOutline, { end, last, node }: TimelineRun): number {
-  return end === "closed" ? last : Math.max(last, (evidence?.from.lastIndexOf(node) ?? -1) + 1);
+export function lastSignOfLife({ evidence }: TimelineOutline, { end, isOutlived, last, node }: TimelineRun): number {
+  return end === "closed" && !isOutlived ? last : Math.max(last, (evidence?.from.lastIndexOf(node) ?? -1) + 1);
 }
 
 /**
@@ -76,6 +76,7 @@ export function lastSignOfLife({ evidence }: TimelineOutline, { end, last, node 
  */
 export function hasStopped(timeline: TimelineOutline, run: TimelineRun): boolean {
   if (laterRun(timeline, run) !== undefined || run.why !== undefined) return true;
+  if (timeline.disruptions !== undefined) return isStopLogged(timeline, run);
   if (!hasTicks(timeline)) return false;
   if (run.end === "closed" && timeline.runs.some(({ end, last }) => end !== "closed" && last > run.last)) return true;
   const alive = lastSignOfLife(timeline, run);
@@ -85,6 +86,14 @@ export function hasStopped(timeline: TimelineOutline, run: TimelineRun): boolean
     roleAfter(timeline, step) !== "follower" && timeAt(timeline, step) > timeAt(timeline, alive);
   return roleAfter(timeline, run.last) === "leader" &&
     findStep(timeline, { first: alive + 1, marks: MARKS.role }, isCampaign) !== null;
+}
+
+/** Whether the log states that the node stopped after the last step of `run`. */
+export function isStopLogged(
+  { disruptions = [] }: Pick<Timeline, "disruptions">,
+  { last, node }: Pick<TimelineRun, "last" | "node">,
+): boolean {
+  return disruptions.some((one) => one.type === "stop" && one.node === node && one.after >= last);
 }
 
 /** Whether the node is known to be absent after the last step of `run`, even if the whole cluster shuts down then. */

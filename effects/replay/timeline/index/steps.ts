@@ -14,7 +14,7 @@ import { pushTo } from "../../common/push_to.ts";
 import { type Delivery, MARKS, type Timeline, type TimelineStep } from "../timeline.ts";
 
 /** The parts of a timeline that need no replay. */
-export type TimelineOutline = Pick<Timeline, "columns" | "evidence" | "length" | "nodes" | "runs">;
+export type TimelineOutline = Pick<Timeline, "columns" | "disruptions" | "evidence" | "length" | "nodes" | "runs">;
 
 /** Caches the result of `derive` for each timeline. */
 export function oncePerTimeline<T extends TimelineOutline, A>(derive: (timeline: T) => A): (timeline: T) => A {

@@ -1,6 +1,7 @@
 // The page's layout: a header, and either the playground or the replay of a recording.
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { many } from "../../common/describe.ts";
 import { hasTimestamps } from "./axis.ts";
 import { Toolbar } from "./toolbar.tsx";
 import { Events } from "./events.tsx";
@@ -12,7 +13,7 @@ import { Legend, LegendDetails } from "./legend.tsx";
 import { Logs } from "./logs.tsx";
 import { MinimapView } from "./minimap_view.tsx";
 import { Nodes } from "./nodes.tsx";
-import { open } from "./open.ts";
+import { openFiles, showTab } from "./open.ts";
 import { Playground } from "./playground/playground.tsx";
 import { IllustrationNote, Violations } from "./violations.tsx";
 import { LanesView } from "./stage.tsx";
@@ -21,6 +22,7 @@ import {
   errorMessage,
   isLogged,
   live,
+  loadingFile,
   nodeName,
   playbackPosition,
   progress,
@@ -30,6 +32,7 @@ import {
   tab,
   themeVersion,
   waitReason,
+  wantedFile,
 } from "./store.ts";
 import { StepPanel } from "./step_panel.tsx";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
@@ -43,10 +46,10 @@ export function App(): JSX.Element {
       <header>
         <h1>raftfold</h1>
         <nav class="buttons" aria-label="Mode">
-          <button type="button" aria-pressed={tab.value === "playground"} onClick={() => tab.value = "playground"}>
+          <button type="button" aria-pressed={tab.value === "playground"} onClick={() => showTab("playground")}>
             Playground
           </button>
-          <button type="button" aria-pressed={tab.value === "replay"} onClick={() => tab.value = "replay"}>
+          <button type="button" aria-pressed={tab.value === "replay"} onClick={() => showTab("replay")}>
             Replay
           </button>
         </nav>
@@ -107,7 +110,7 @@ function OpenButton(): JSX.Element {
   return (
     <>
       <button type="button" title="Open a log, or drop one on the page" onClick={() => input.current?.click()}>
-        Open…
+        {loadingFile.value === null ? "Open…" : "Opening …"}
       </button>
       <input
         ref={input}
@@ -115,7 +118,7 @@ function OpenButton(): JSX.Element {
         multiple
         hidden
         onChange={({ currentTarget }) => {
-          if (currentTarget.files?.length) void open([...currentTarget.files]);
+          if (currentTarget.files?.length) void openFiles([...currentTarget.files]);
           currentTarget.value = ""; // so that choosing the same file again reloads it
         }}
       />
@@ -137,6 +140,15 @@ function ErrorBanner(): JSX.Element | null {
 }
 
 function StartScreen(): JSX.Element {
+  if (wantedFile.value !== null) {
+    return (
+      <main class="opening">
+        <p role="status">
+          This page showed <b>{wantedFile.value}</b>, which stayed on your computer. Drop it here again, or choose Open.
+        </p>
+      </main>
+    );
+  }
   return (
     <main class="opening">
       {status.value === ""
@@ -192,7 +204,7 @@ function Help(): JSX.Element {
 function Summary(): JSX.Element | null {
   const { value } = branch;
   if (value === null) return null;
-  const parts = [`${value.length.toLocaleString("en")} steps of ${value.nodes.length} nodes`];
+  const parts = [`${many(value.length, "step")} of ${many(value.nodes.length, "node")}`];
   if (live.value) parts.push("live");
   else if (hasTimestamps(value)) parts.push(formatTimeRange(value.columns.at[0], value.columns.at[value.length - 1]));
   return <span class="what">{parts.join(", ")}</span>;

@@ -1,22 +1,28 @@
 // The page's connection to its worker.
 import type { FromWorker, Request, WorkerEvent, WorkerResponse } from "../protocol.ts";
 
-class Client {
+/** One worker, with the recordings that it has opened. */
+export class Connection {
+  /** Receives the worker's notifications. */
+  onEvent: (event: WorkerEvent) => void = () => {};
   readonly #pending = new Map<number, (answer: WorkerResponse) => void>();
-  #port: Worker | MessagePort | null = null;
+  readonly #port: Worker | MessagePort;
   #nextId = 0;
 
-  /** Starts a new worker. The previous one is discarded with its recordings, and its pending requests are cancelled. */
-  start(onEvent: (event: WorkerEvent) => void): void {
-    if (this.#port instanceof Worker) this.#port.terminate();
-    else this.#port?.close();
-    this.#settleAll({ type: "cancelled" });
+  constructor() {
     this.#port = connect(() => this.#settleAll({ type: "failed", message: "worker.js failed. Reload the page." }));
     this.#port.onmessage = ({ data }: MessageEvent<FromWorker>) => {
-      if (data.id === null) return onEvent(data.news);
+      if (data.id === null) return this.onEvent(data.news);
       this.#pending.get(data.id)?.(data.answer);
       this.#pending.delete(data.id);
     };
+  }
+
+  /** Discards the worker with its recordings, and cancels its pending requests. */
+  close(): void {
+    if (this.#port instanceof Worker) this.#port.terminate();
+    else this.#port.close();
+    this.#settleAll({ type: "cancelled" });
   }
 
   /** Sends a request and resolves with the response. */
@@ -24,7 +30,7 @@ class Client {
     const id = ++this.#nextId;
     return new Promise((resolve) => {
       this.#pending.set(id, resolve);
-      this.#port?.postMessage({ id, request });
+      this.#port.postMessage({ id, request });
     });
   }
 
@@ -42,4 +48,16 @@ function connect(onerror: () => void): Worker | MessagePort {
   return port1;
 }
 
-export const client: Client = new Client();
+let current: Connection | null = null;
+
+/** The connection whose recordings the page shows. */
+export const client = {
+  /** Closes the previous connection. */
+  use(connection: Connection | null): void {
+    current?.close();
+    current = connection;
+  },
+  ask(request: Request): Promise<WorkerResponse> {
+    return current?.ask(request) ?? Promise.resolve({ type: "cancelled" });
+  },
+};

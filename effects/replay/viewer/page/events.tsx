@@ -11,6 +11,8 @@ import { jumpToStep } from "./navigation.ts";
 const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
   ["elections", "elections"],
   ["stops", "restarts"],
+  ["network", "network"],
+  ["entries", "overwrites"],
   ["handovers", "transfers"],
   ["refusals", "refusals"],
   ["members", "members"],

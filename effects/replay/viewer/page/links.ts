@@ -1,5 +1,5 @@
 // Keeps the URL fragment and the selected step in sync.
-import { formatFragment, parseFragment, type StepFragment } from "./url_fragment.ts";
+import { formatFragment, parseFragment, type StepFragment, withFile } from "./url_fragment.ts";
 import { client } from "./client.ts";
 import {
   branch,
@@ -7,6 +7,7 @@ import {
   branchIndex,
   errorMessage,
   isLoaded,
+  openedFile,
   playbackPosition,
   selected,
   selectedDetails,
@@ -55,6 +56,9 @@ export function syncUrl(): void {
   if (tab.value !== "replay" || branch.value?.test !== 0) return;
   // The step's details lag behind the selection until the worker responds.
   if (playbackPosition.value !== null || branchIndex.value !== 0 || known === null || known.number !== step) return;
-  const hash = formatFragment({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } });
+  const hash = withFile(
+    formatFragment({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } }),
+    openedFile.value,
+  );
   syncTimer = setTimeout(() => location.hash !== hash && history.replaceState(null, "", hash), SYNC_DELAY_MS);
 }

@@ -1,38 +1,41 @@
 // The page's entry point: routing by URL fragment, and dropped files.
 import { effect } from "@preact/signals";
 import { render } from "preact";
-import { PRESETS } from "../playground/presets.ts";
+import * as E from "fp-ts/lib/Either.js";
+import { isPlaygroundLink, parseLink } from "../playground/link.ts";
 import { App } from "./app.tsx";
 import { goToFragment, syncUrl } from "./links.ts";
 import { loadSelected } from "./load_details.ts";
-import { open } from "./open.ts";
-import { load, preset } from "./playground/store.ts";
-import { tab, themeVersion } from "./store.ts";
+import { openFiles, openSourceOfUrl } from "./open.ts";
+import { link, playing, show } from "./playground/store.ts";
+import { errorMessage, tab, themeVersion } from "./store.ts";
 
-load(PRESETS[0]);
+playing.value = !matchMedia("(prefers-reduced-motion: reduce)").matches;
 route();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);
 
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => themeVersion.value++);
-addEventListener("hashchange", route);
+addEventListener("popstate", route);
 addEventListener("dragover", (event) => event.preventDefault());
 addEventListener("drop", (event) => {
   const files = [...event.dataTransfer?.files ?? []];
   if (files.length === 0) return;
   event.preventDefault();
-  void open(files);
+  void openFiles(files);
 });
 effect(() => void loadSelected());
 effect(syncUrl);
-effect(() => {
-  if (tab.value === "playground") history.replaceState(null, "", `#playground=${preset.value.id}`);
-});
-void open();
 
 function route(): void {
-  const id = new URLSearchParams(location.hash.slice(1)).get("playground");
-  if (id === null) void goToFragment();
-  else load(PRESETS.find((preset) => preset.id === id) ?? PRESETS[0]);
-  tab.value = id === null ? "replay" : "playground";
+  const { hash } = location;
+  tab.value = isPlaygroundLink(hash) ? "playground" : "replay";
+  if (tab.value === "replay") {
+    void openSourceOfUrl();
+    void goToFragment();
+  } else if (hash !== link.value) {
+    const run = parseLink(hash);
+    if (E.isRight(run)) show(run.right);
+    else errorMessage.value = run.left;
+  }
 }

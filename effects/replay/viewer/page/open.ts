@@ -1,9 +1,10 @@
 // Loads the recordings, selects the initial step and handles later updates from the worker.
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
-import type { Branch, WorkerEvent } from "../protocol.ts";
-import { parseFragment } from "./url_fragment.ts";
-import { client } from "./client.ts";
+import type { Branch, WorkerEvent, WorkerResponse } from "../protocol.ts";
+import { fileInFragment, parseFragment, withFile } from "./url_fragment.ts";
+import { client, Connection } from "./client.ts";
+import { keepInHistory } from "./playground/store.ts";
 import { resolveFragment } from "./links.ts";
 import { play } from "./player.ts";
 import {
@@ -14,12 +15,15 @@ import {
   isLoaded,
   length,
   live,
+  loadingFile,
+  openedFile,
   playbackPosition,
   progress,
   scale,
   selectedDetails,
   selectedFinding,
   tab,
+  wantedFile,
 } from "./store.ts";
 import { branchIndex, selected, status, view, waitReason } from "./store.ts";
 import { goToEnd, jumpToStep, selectFinding } from "./navigation.ts";
@@ -28,19 +32,71 @@ import { clampView, fullView, panView, type View } from "./view.ts";
 /** The initial view, kept to detect whether the user has navigated. */
 let initialView: View | null = null;
 
-/** Opens local files, or without any the server's recordings. */
-export async function open(files: readonly File[] = []): Promise<void> {
-  if (files.length > 0) reset();
-  else if (location.protocol === "file:") return showPlayground();
-  client.start(onEvent);
+/** Whether the server's recordings are open or being opened. */
+let hasAskedServer = false;
+/** The worker that is reading local files. The page keeps what it shows until those turn out to be readable. */
+let trial: Connection | null = null;
+
+/** Opens the server's recordings, unless the URL refers to local files. Does nothing if its source is already open. */
+export async function openSourceOfUrl(): Promise<void> {
+  const file = fileInFragment(location.hash);
+  if (file === null ? hasAskedServer : file === openedFile.value) return;
+  const isFirst = openedFile.value === null && wantedFile.value === null && !hasAskedServer;
+  reset(null);
+  wantedFile.value = file;
+  hasAskedServer = file === null;
+  const connection = file === null && location.protocol !== "file:" ? new Connection() : null;
+  client.use(connection);
+  if (connection !== null) connection.onEvent = onEvent;
   // A preview may lack the linked step, or number it differently.
-  const answer = await client.ask({ type: "open", files, whole: parseFragment(location.hash) !== null });
-  if (answer.type === "static") return showPlayground();
-  if (answer.type === "failed") {
-    status.value = "";
-    errorMessage.value = answer.message;
+  const answer = await connection?.ask({ type: "open", files: [], whole: parseFragment(location.hash) !== null });
+  if (answer?.type === "opened") return showOpened(answer);
+  if (answer?.type === "cancelled") return;
+  status.value = "";
+  if (answer?.type === "failed") errorMessage.value = answer.message;
+  // A static host has no recordings, so its page begins with the playground.
+  else if (isFirst && file === null && !hasChosenTab) tab.value = "playground";
+}
+
+let hasChosenTab = false;
+
+/** Switches between the playground and the replay. The browser's history keeps the other one. */
+export function showTab(next: "playground" | "replay"): void {
+  if (tab.value === next) return;
+  hasChosenTab = true;
+  keepInHistory();
+  tab.value = next;
+  if (next === "playground") return;
+  history.replaceState(null, "", withFile("#", openedFile.value ?? wantedFile.value));
+  void openSourceOfUrl();
+}
+
+export async function openFiles(files: readonly File[]): Promise<void> {
+  const name = files.map(({ name }) => name).join(", ");
+  trial?.close();
+  const connection = trial = new Connection();
+  loadingFile.value = name;
+  const answer = await connection.ask({ type: "open", files, whole: true });
+  if (trial !== connection) return;
+  trial = loadingFile.value = null;
+  if (answer.type !== "opened") {
+    connection.close();
+    if (answer.type === "failed") errorMessage.value = answer.message;
+    return;
   }
-  if (answer.type !== "opened") return;
+  // The same files may be opened again after a reload, and then keep their step.
+  if (name !== wantedFile.value || tab.value !== "replay") {
+    keepInHistory();
+    history.replaceState(null, "", withFile("#", name));
+  }
+  client.use(connection);
+  connection.onEvent = onEvent;
+  hasAskedServer = false;
+  reset(name);
+  await showOpened(answer);
+}
+
+async function showOpened(answer: Extract<WorkerResponse, { readonly type: "opened" }>): Promise<void> {
   live.value = answer.live;
   isLoaded.value = answer.complete;
   if (answer.complete) progress.value = 1;
@@ -52,28 +108,25 @@ export async function openTest(test: number): Promise<void> {
   const answer = await client.ask({ type: "test", test });
   if (answer.type === "failed") errorMessage.value = answer.message;
   if (answer.type !== "opened") return;
-  reset();
+  reset(openedFile.value);
+  history.replaceState(null, "", withFile("#", openedFile.value));
   progress.value = 1;
   await showFirstBranch(answer.branch);
 }
 
-function showPlayground(): void {
-  status.value = "";
-  tab.value = "playground";
-}
-
 /** Clears everything that belongs to the previous recording. */
-function reset(): void {
+function reset(file: string | null): void {
   batch(() => {
     tab.value = "replay";
+    openedFile.value = file;
+    wantedFile.value = null;
     branches.value = [];
     branchIndex.value = selected.value = progress.value = 0;
     selectedDetails.value = selectedFinding.value = playbackPosition.value = null;
     following.value = false;
     errorMessage.value = waitReason.value = "";
-    status.value = "Opening the file …";
+    status.value = "Opening the recordings …";
   });
-  history.replaceState(null, "", "#");
 }
 
 async function showFirstBranch(branch: Branch): Promise<void> {

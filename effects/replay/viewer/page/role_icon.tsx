@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import type { NodeView } from "../step_details.ts";
 
-/** A role, or the marker for a node that is down. */
-export type DisplayedRole = NodeView["role"] | "down";
+/** A role, or the marker for a node that is down or has no recording of that time. */
+export type DisplayedRole = NodeView["role"] | "down" | "unrecorded";
 
 const SHAPES: Readonly<Record<DisplayedRole, readonly [path: string, name: string]>> = {
   follower: ["M8 2.6a5.4 5.4 0 1 0 0 10.8a5.4 5.4 0 1 0 0-10.8z", "follower"],
@@ -11,6 +11,7 @@ const SHAPES: Readonly<Record<DisplayedRole, readonly [path: string, name: strin
   candidate: ["M8 2 14.5 13.5H1.5z", "candidate"],
   leader: ["M2.8 2.8h10.4v10.4H2.8z", "leader"],
   down: ["M8 2.6a5.4 5.4 0 1 0 0 10.8a5.4 5.4 0 1 0 0-10.8z", "down"],
+  unrecorded: ["M3 7.5h10v1H3z", "not recorded"],
 };
 
 /** A role's symbol. With `named`, a label is next to it, so it is hidden from screen readers. */
@@ -26,8 +27,8 @@ export function RoleIcon({ role, named = false }: { role: DisplayedRole; named?:
 }
 
 /** The role to display for a node, which may be down. */
-export function displayedRole({ role, running }: NodeView): DisplayedRole {
-  return running ? role : "down";
+export function displayedRole({ isUnrecorded, role, running }: NodeView): DisplayedRole {
+  return isUnrecorded ? "unrecorded" : running ? role : "down";
 }
 
 export function roleName(role: DisplayedRole): string {

@@ -27,6 +27,7 @@ export function StepPanel(): JSX.Element {
         )}
       </p>
       {value.contents.length === 0 ? null : <ul>{value.contents.map((line, i) => <li key={i}>{line}</li>)}</ul>}
+      {value.vote === null ? null : <p class="reason">{value.vote}</p>}
       {value.reason === null ? null : (
         <p class="reason">
           <b>Why its role, term or leader changed:</b> {value.reason}.
@@ -86,13 +87,14 @@ function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): J
       </>
     );
   }
-  const end = received === null
-    ? <b class={fate === "unknown" ? "none" : "bad"}>{UNDELIVERED_LABELS[fate] ?? "lost"}</b>
-    : (
-      <>
-        {fate === "late" ? <b class="late">late,</b> : null}
-        <StepLink number={received}>step {received}</StepLink>
-      </>
-    );
+  const label = fate === "unknown" && branch.value?.statesLosses
+    ? "still in flight"
+    : UNDELIVERED_LABELS[fate] ?? "lost";
+  const end = received === null ? <b class={fate === "unknown" ? "none" : "bad"}>{label}</b> : (
+    <>
+      {fate === "late" ? <b class="late">late,</b> : null}
+      <StepLink number={received}>step {received}</StepLink>
+    </>
+  );
   return <>{what} to {nodeName(to)}: {end}</>;
 }

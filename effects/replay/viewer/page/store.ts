@@ -9,6 +9,12 @@ import type { RoleSpans } from "../role_spans.ts";
 import type { View } from "./view.ts";
 
 export const tab: Signal<"playground" | "replay"> = signal("replay");
+/** The names of the local files that are open, or null for the server's recordings. */
+export const openedFile: Signal<string | null> = signal(null);
+/** The names of the local files that the URL refers to, if they must be opened again. */
+export const wantedFile: Signal<string | null> = signal(null);
+/** The names of the local files that are being read. */
+export const loadingFile: Signal<string | null> = signal(null);
 /** The status text, or "". */
 export const status: Signal<string> = signal("Opening the recordings …");
 /** Loading progress, from 0 to 1. */

@@ -4,6 +4,7 @@ import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../edit/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
+import { NoMessages } from "../../message_log/classify/choose_reader.ts";
 import { decodeAnyMessage } from "../../message_log/formats/native/any_message.ts";
 import type { NodeNames } from "../../message_log/events/log_event.ts";
 import type { LogReport } from "../../message_log/report/report.ts";
@@ -126,6 +127,8 @@ const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
 /** The size of the preview of a larger recording. */
 const PREVIEW_BYTES = 1 << 18;
 
+const KNOWN_LOGS = "Open a log of the playground, raftfold, TinyKV, etcd, raft-rs or hashicorp/raft.";
+
 async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
   const total = sizeOf(served);
   let done = 0;
@@ -149,6 +152,8 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
     return E.isLeft(built) ? E.left(built.left.message) : built;
   } catch (error) {
+    // The commands list every format with a sample, which is too much for a banner.
+    if (error instanceof NoMessages) return E.left(`${served.sources[0].name} has no Raft messages. ${KNOWN_LOGS}`);
     // An old segment may have been deleted since it was listed.
     return E.left(error instanceof Error ? error.message : String(error));
   }
@@ -247,6 +252,7 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
   return {
     ...{ branch, name, nodes, length, columns, differsFrom },
+    statesLosses: timeline.disruptions !== undefined,
     roleSpans: buildRoleSpans(timeline),
     tests: foreign?.stories.map(({ test }) => test === null ? "outside of tests" : `${test.name} (${test.outcome})`) ??
       [],
@@ -277,7 +283,7 @@ function withoutLosses(moment: StepDetails): StepDetails {
 function asLogged(moment: StepDetails, timeline: LoggedTimeline): StepDetails {
   if (moment.number === 0) return moment;
   const changes = describeLoggedChanges(timelines[0], moment.number);
-  return { ...moment, input: timeline.describeInput(moment.number), changes, effects: [] };
+  return { ...moment, input: timeline.describeInput(moment.number), changes, effects: [], vote: null };
 }
 
 function inText(text: string): string {
@@ -285,11 +291,12 @@ function inText(text: string): string {
 }
 
 function withNames(moment: StepDetails): StepDetails {
-  const { changes, deliveries, effects, input, reason } = moment;
+  const { changes, deliveries, effects, input, reason, vote } = moment;
   return {
     ...moment,
     input: inText(input),
     reason: reason && inText(reason),
+    vote: vote && inText(vote),
     changes: changes.map(inText),
     effects: effects.map(inText),
     deliveries: deliveries.map((sent) => ({ ...sent, what: inText(sent.what) })),

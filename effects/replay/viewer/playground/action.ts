@@ -13,6 +13,11 @@ export type Action =
   | readonly ["connect" | "disconnect", a: NodeId, b: NodeId]
   | readonly ["deliver" | "drop", filter: { readonly from?: NodeId; readonly to?: NodeId; readonly id?: number }];
 
+/** Tells node `id` that `peer` has closed its connection. */
+export function reportClosed(id: NodeId, peer: NodeId): Action {
+  return ["step", id, { type: "PeerStatus", peer, healthy: false, priority: 0, promiseMs: 0, connected: false }];
+}
+
 /** Calls the action's method. */
 export function applyAction(cluster: TestCluster, action: Action): TestCluster {
   switch (action[0]) {

@@ -1,11 +1,10 @@
 // Explains the events of a playground run to someone who is learning Raft.
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Append, PeerMessage, RequestPreVote, RequestVote } from "../../../../core/message.ts";
+import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import { majority } from "../../../../core/quorum.ts";
-import { checkVote, whyNoVote } from "../../../../core/vote.ts";
+import { describeVote, isVoteRequest } from "../../common/describe_vote.ts";
 import type { ClusterEvent } from "../../cluster/history.ts";
 import { firstReplaced } from "../../checks/invariants/logs.ts";
 import type { Action } from "./action.ts";
@@ -24,7 +23,7 @@ const LOSSES = {
   down: "is lost: the receiver is down",
 };
 
-/** Explains changes to the network, which cause no cluster event. */
+/** Explains a change to the network in terms of the learner's action. */
 export function narrateAction([method, ...ids]: Action): Note[] {
   const nodes = `${ids.length === 1 ? "node" : "nodes"} ${ids.join(" and ")}`;
   if (method === "partition") return note("fault", `A partition separates ${nodes} from the rest.`);
@@ -46,6 +45,7 @@ export function narrate(event: ClusterEvent): Note[] {
       return note(isRoutine ? "routine" : "fault", `${type} from node ${from} to node ${to} ${LOSSES[reason]}.`);
     }
     case "sent":
+    case "linksChanged":
       return [];
     case "stepped":
       return [
@@ -92,12 +92,11 @@ function narrateInput(step: Stepped): Note[] {
       : note("fault", `Node ${id} rejects ${command}: it knows no leader.`);
   }
   if (!("from" in message) || message.from === id) return [];
+  if (isVoteRequest(message)) return note("election", `Node ${id} ${describeVote(before, message, step.outbox)}.`);
   const { from, type, term } = message;
   if (term < before.term) {
     return note("election", `Node ${id} ignores ${type} from node ${from}: term ${term} is outdated (§5.1).`);
   }
-  if (message.type === "RequestVote") return note("election", describeVote(after, message));
-  if (message.type === "RequestPreVote") return note("election", describePreVote(before, message));
   if (message.type === "Append") return narrateAppend(step, message);
   if (message.type === "RequestVoteResponse" && after.role === "candidate") {
     const votes = after.own.filter(({ granted }) => granted).length;
@@ -122,33 +121,6 @@ function narrateInput(step: Stepped): Note[] {
   }
   const effect = type === "Heartbeat" ? " and resets its election timer" : "";
   return note("routine", `Node ${id} receives ${type} from node ${from}${effect}.`);
-}
-
-// A refusal changes neither the vote nor the log, so its reason can be recomputed after the step.
-function describeVote(voter: Node, request: RequestVote): string {
-  const checked = checkVote(voter, request);
-  if (E.isRight(checked)) return `Node ${voter.id} votes for node ${request.from} in term ${request.term}.`;
-  const refusal = `Node ${voter.id} refuses to vote for node ${request.from}`;
-  const why = checked.left;
-  switch (why.type) {
-    case "VotedForAnother":
-      return `${refusal}: it already voted for ${why.vote === voter.id ? "itself" : `node ${why.vote}`} (§5.2).`;
-    case "LeaderKnown":
-      return `${refusal}: node ${why.lead} already leads this term.`;
-    case "LogBehind":
-      return `${refusal}: its own log is more up-to-date (§5.4.1).`;
-  }
-}
-
-function describePreVote(voter: Node, request: RequestPreVote): string {
-  const why = whyNoVote(voter, request);
-  if (O.isNone(why)) return `Node ${voter.id} would vote for node ${request.from}.`;
-  const reason = why.value.type === "LeaderActive"
-    ? `node ${why.value.lead} still leads`
-    : why.value.type === "LogBehind"
-    ? "its own log is more up-to-date (§5.4.1)"
-    : "it is campaigning itself";
-  return `Node ${voter.id} would not vote for node ${request.from}: ${reason}.`;
 }
 
 function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note[] {

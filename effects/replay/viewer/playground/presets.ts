@@ -1,7 +1,7 @@
 // The playground's scenarios. A script only injects faults and requests; the reducer decides every outcome.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { TestCluster } from "../../cluster/test_cluster.ts";
-import type { Action } from "./action.ts";
+import { type Action, reportClosed } from "./action.ts";
 import { firstFrame, type Frame, nextFrame, type Setup } from "./run.ts";
 
 type Condition = (cluster: TestCluster) => boolean;
@@ -27,11 +27,71 @@ const isQuiet: Condition = (cluster) => cluster.inFlight(({ type }) => !type.sta
 const allCommit = (index: number): Condition => (cluster) =>
   cluster.ids.every((id) => !cluster.isUp(id) || cluster.node(id).commit >= index);
 
-const reportClosed = (id: NodeId, peer: NodeId): Action => [
-  "step",
-  id,
-  { type: "PeerStatus", peer, healthy: false, priority: 0, promiseMs: 0, connected: false },
+/** Figure 8 of the paper, up to the choice between its endings. Each leader's no-op comes before the paper's entry. */
+const FIGURE_8: Omit<Preset, "id" | "title"> = {
+  size: 5,
+  // One entry at a time, so that the old entries can arrive without the new leader's no-op.
+  options: { raft: { ...raft, maxSizePerMsg: 0, maxInflightMsgs: 1 }, latency: 3 },
+  leader: 2,
+  chapters: [{
+    caption: "(a) Node 1 wins term 2. Its command x=1 reaches only node 2.",
+    script: [["campaign", 1], leads(1), ["partition", 1, 2], ["propose", "x=1", 1], isQuiet],
+  }, {
+    caption: "(b) Node 1 stops. Node 5 wins term 3 with the votes of nodes 3 and 4, and appends x=2 at the same index.",
+    script: [
+      ["crash", 1],
+      ["heal"],
+      ["campaign", 5],
+      leads(5),
+      ["propose", "x=2", 5],
+      ["tick"],
+      ["drop", { from: 5 }],
+    ],
+  }, {
+    caption: "(c) Node 5 stops. Node 1 returns, wins term 4 and copies x=1 to node 3. " +
+      "A majority now stores x=1, but it is not committed.",
+    script: [
+      ["crash", 5],
+      ["restart", 1],
+      ["campaign", 1],
+      isQuiet,
+      ["campaign", 1],
+      leads(1),
+      ["disconnect", 1, 4],
+      (cluster) => {
+        const node = cluster.node(1);
+        return node.role === "leader" && node.own.progress[2].match === 3;
+      },
+      ["tick"],
+    ],
+  }],
+};
+
+/** Node 1 stops, and node 5 asks for votes until it has the term for them. */
+const RETURN_OF_NODE_5: Chapter["script"] = [
+  ["crash", 1],
+  ["drop", { from: 1 }],
+  ["heal"],
+  ["restart", 5],
+  ["campaign", 5],
+  isQuiet,
+  ["campaign", 5],
 ];
+
+const ENDING_D: Chapter = {
+  caption: "(d) Node 1 stops again. Node 5 wins term 5 and overwrites x=1, so committing it would have been unsafe " +
+    "(§5.4.2). “Figure 8 (e)” shows the other ending.",
+  script: [...RETURN_OF_NODE_5, allCommit(4)],
+};
+
+const ENDING_E: readonly Chapter[] = [{
+  caption: "(e) This time node 1 also gets an entry of its own term to a majority. That commits x=1 too.",
+  script: [(cluster) => cluster.node(1).commit === 4],
+}, {
+  caption:
+    "Node 1 stops again. Node 5 campaigns, but nodes 2 and 3 have newer logs and refuse, so x=1 is safe (§5.4.2).",
+  script: [...RETURN_OF_NODE_5, isQuiet],
+}];
 
 /** All scenarios. The first is the default. */
 export const PRESETS: readonly Preset[] = [
@@ -122,61 +182,8 @@ export const PRESETS: readonly Preset[] = [
       script: [allCommit(9)],
     }],
   },
-  {
-    id: "figure-8",
-    title: "Figure 8",
-    size: 5,
-    // One entry per message, so that the old entry can arrive without the new leader's no-op.
-    options: { raft: { ...raft, maxSizePerMsg: 0 }, latency: 3 },
-    leader: 2,
-    chapters: [{
-      caption: "(a) Node 1 wins term 2. Its entry at index 2 reaches only node 2.",
-      script: [
-        ["campaign", 1],
-        leads(1),
-        ["tick"],
-        ["drop", { to: 3 }],
-        ["drop", { to: 4 }],
-        ["drop", { to: 5 }],
-        isQuiet,
-      ],
-    }, {
-      caption:
-        "(b) Node 1 stops. Node 5 wins term 3 with the votes of nodes 3 and 4, and appends a different entry at index 2.",
-      script: [["crash", 1], ["campaign", 5], leads(5), ["tick"], ["drop", { from: 5 }]],
-    }, {
-      caption: "(c) Node 5 stops. Node 1 returns, wins term 4 and copies its old entry to node 3. " +
-        "A majority now stores that entry, but it is not committed.",
-      script: [
-        ["crash", 5],
-        ["restart", 1],
-        ["campaign", 1],
-        isQuiet,
-        ["campaign", 1],
-        leads(1),
-        ["disconnect", 1, 4],
-        (cluster) => {
-          const node = cluster.node(1);
-          return node.role === "leader" && node.own.progress[2].match === 2;
-        },
-        ["tick"],
-      ],
-    }, {
-      caption:
-        "(d) Node 1 stops again. Node 5 wins term 5 and overwrites the entry, so committing it would have been unsafe (§5.4.2). " +
-        "For ending (e), return to step 3, then choose Fork and Play.",
-      script: [
-        ["crash", 1],
-        ["drop", { from: 1 }],
-        ["heal"],
-        ["restart", 5],
-        ["campaign", 5],
-        isQuiet,
-        ["campaign", 5],
-        allCommit(3),
-      ],
-    }],
-  },
+  { ...FIGURE_8, id: "figure-8", title: "Figure 8", chapters: [...FIGURE_8.chapters, ENDING_D] },
+  { ...FIGURE_8, id: "figure-8e", title: "Figure 8 (e)", chapters: [...FIGURE_8.chapters, ...ENDING_E] },
 ];
 
 /** Runs a preset's script, and returns one frame per action or tick. */

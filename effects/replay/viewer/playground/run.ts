@@ -28,9 +28,18 @@ export function firstFrame({ size, options, leader }: Setup, chapter: number | n
   return { cluster: leader === undefined ? cluster : cluster.elect(leader), action: null, notes: [], chapter };
 }
 
-/** Applies an action and explains its consequences. */
+/** Every frame is kept for rewinding, so an unattended page must stop eventually. */
+export const MAX_ACTIONS = 10_000;
+export const MAX_COMMAND_CHARS = 40;
+/** A step takes longer with each message in flight, so a link without this limit could block the page. */
+const MAX_IN_FLIGHT = 500;
+
+/** Applies an action and explains its consequences. Throws if the action is not possible. */
 export function nextFrame(previous: Frame, action: Action, chapter: number | null = null): Frame {
   const cluster = applyAction(previous.cluster, action);
+  if (cluster.inFlight().length > MAX_IN_FLIGHT) {
+    throw new Error(`The network holds at most ${MAX_IN_FLIGHT} messages. Play, so that some of them arrive.`);
+  }
   const notes = [...narrateAction(action), ...cluster.events(previous.cluster).flatMap(narrate)];
   return { cluster, action, notes, chapter };
 }

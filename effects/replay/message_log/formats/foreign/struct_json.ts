@@ -1,4 +1,5 @@
 // Finds the JSON objects in a log line and converts them to {@linkcode Fields}.
+import { parseJson } from "../../../../base/parse_json.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { isObject } from "../../../../json/struct.ts";
 import { cached } from "../../../common/cached.ts";
@@ -52,7 +53,7 @@ export function elementsOf(line: string): readonly string[] | null {
 function parse(text: string): unknown {
   try {
     // Node ids are 64-bit integers, which JSON.parse would round.
-    return JSON.parse(
+    return parseJson(
       /:\s*\d{16}/.test(text) ? text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"') : text,
     );
   } catch {

@@ -1,6 +1,7 @@
 // Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, Markdown fences, objects that span lines, commas
-// between objects, and an enclosing array. It only finds the boundaries; `JSON.parse` does the parsing.
+// between objects, and an enclosing array. It only finds the boundaries; `parseJson` does the parsing.
 import { reasonOf } from "../../../../base/problem.ts";
+import { parseJson } from "../../../../base/parse_json.ts";
 import { MAX_LINE_CHARS } from "../../events/log_event.ts";
 import { previewJson } from "../../../../json/struct.ts";
 
@@ -30,7 +31,7 @@ export class JsonObjectSplitter {
   take(text: string, line: number): readonly JsonObject[] {
     if (this.#depth === 0 && !this.#inComment && text.startsWith("{") && text.endsWith("}")) {
       try {
-        return [{ value: JSON.parse(text), line }];
+        return [{ value: parseJson(text), line }];
       } catch {
         // The line may hold several objects or a comment.
       }
@@ -77,7 +78,7 @@ export class JsonObjectSplitter {
 
   #parse(): JsonObject {
     try {
-      return { value: JSON.parse(this.#pending), line: this.#firstLine };
+      return { value: parseJson(this.#pending), line: this.#firstLine };
     } catch (error) {
       throw this.#fail(`invalid JSON (${reasonOf(error)})`, this.#firstLine);
     }

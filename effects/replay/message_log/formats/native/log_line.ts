@@ -7,6 +7,7 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../../../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options, storedOptions } from "../../../../../core/options.ts";
 import { reasonOf } from "../../../../base/problem.ts";
+import { parseJson } from "../../../../base/parse_json.ts";
 import type { Version } from "../../../../wire/version.ts";
 import { deepestError, describeErrors, pathOf } from "../../../../json/errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../../../json/values.ts";
@@ -167,7 +168,7 @@ export function isHeaderLine(text: string): boolean {
 }
 
 function headerIn(text: string): Readonly<Record<string, unknown>> | null {
-  const line = E.tryCatch((): unknown => JSON.parse(text), reasonOf);
+  const line = E.tryCatch((): unknown => parseJson(text), reasonOf);
   return E.isRight(line) && isObject(line.right) && Array.isArray(line.right.nodes) ? line.right : null;
 }
 

@@ -6,6 +6,9 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { listInWords } from "../../../../base/words.ts";
+import { parseJson } from "../../../../base/parse_json.ts";
+import type { LoggedDisruption } from "../../../common/disruption.ts";
+import { decodeEvent } from "./event_line.ts";
 import { entryOf } from "../../../common/entry_of.ts";
 import { RecordingError } from "../../../recording/record.ts";
 import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
@@ -45,7 +48,7 @@ export const MAX_TICKS = 10_000;
 export function isRecordedStep(text: string): boolean {
   if (text.search(RECORDED_STEP) !== 0) return false;
   return O.exists(({ message }: JsonObject["value"]) => message === undefined || E.isRight(Message.decode(message)))(
-    O.tryCatch(() => JSON.parse(text)),
+    O.tryCatch(() => parseJson(text)),
   );
 }
 
@@ -88,6 +91,8 @@ export class LogReader implements EventReader {
   disk: DiskMode | null = null;
   /** Whether a header says that the source of the log lacks steps. */
   isPartial = false;
+  /** Null unless the header says that the log states them. */
+  disruptions: LoggedDisruption[] | null = null;
   /** The unknown fields that were ignored, each with its first line. */
   readonly ignoredFields = new Map<string, number>();
   /** Whether some line states the voters or an applied command. */
@@ -124,6 +129,7 @@ export class LogReader implements EventReader {
   #hasImplicitReceiver = false;
   #hasSeveralNodes = false;
   readonly #started = new Set<NodeId>();
+  readonly #stopped = new Set<NodeId>();
   /** The last index of the latest append on each link, by receiver and sender. */
   readonly #appended = new Map<NodeId, Map<NodeId, number>>();
 
@@ -235,6 +241,12 @@ export class LogReader implements EventReader {
 
   #read({ line, value: typed }: JsonObject): readonly LogEvent[] {
     this.#line = line;
+    if (this.disruptions !== null && "event" in typed) {
+      const disruption = this.#unwrap(decodeEvent(typed));
+      if (disruption.type === "stop") this.#stop(disruption.node);
+      this.disruptions.push({ ...disruption, line });
+      return [];
+    }
     const recorded = this.disk === "logged" || this.skipsText ? this.#readRecorded(typed) : null;
     if (recorded !== null) return [recorded];
     const value = this.#isStrict ? typed : withPlainSpelling(typed);
@@ -248,12 +260,17 @@ export class LogReader implements EventReader {
     return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, { at, node, message })));
   }
 
+  #stop(id: NodeId): void {
+    if (!this.#started.has(id)) throw this.#failure(`node ${id} cannot stop, because it is not in the header`);
+    this.#stopped.add(id);
+  }
+
   /** A shortcut for a line as `recordLog` writes it, which has no shorthand to expand. Returns null for any other line. */
   #readRecorded(value: JsonObject["value"]): LogEvent | null {
     const { at, message: json, node } = value;
     const hasTime = typeof at === "number" && Math.abs(at) <= MAX_TIME_MS;
     if (!isId(node) || !this.#started.has(node) || Object.keys(value).length !== (hasTime ? 3 : 2)) return null;
-    if (isObject(json) && json.to !== undefined && json.to !== node) return null;
+    if (this.#stopped.has(node) || (isObject(json) && json.to !== undefined && json.to !== node)) return null;
     const message = plainMessage(json) ?? E.getOrElseW(() => null)(Message.decode(json));
     if (message === null) return null;
     this.#noteMessage(message);
@@ -279,6 +296,7 @@ export class LogReader implements EventReader {
       throw this.#failure("another log begins here. Put each log in its own file");
     }
     this.#started.clear();
+    this.#stopped.clear();
     this.#soleNode = null;
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = optionsInVersion(given, version);
@@ -304,6 +322,10 @@ export class LogReader implements EventReader {
       this.isPartial = true;
       delete fields.partial;
     }
+    if (fields.events === "logged") {
+      this.disruptions ??= [];
+      delete fields.events;
+    }
     return fields;
   }
 
@@ -311,9 +333,14 @@ export class LogReader implements EventReader {
     if (state !== null) {
       const started = this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state);
       this.#noteStart(started.id, started);
-      return [this.#stateEvent(started, at)];
+      if (!this.#stopped.delete(started.id)) return [this.#stateEvent(started, at)];
+      this.disruptions?.push({ type: "restart", node: started.id, state: started, line: this.#line });
+      return [{ ...this.#stateEvent(started, at), happened: { kind: "state", state: started, followsStop: true } }];
     }
     const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
+    if (this.#stopped.has(id)) {
+      throw this.#failure(`node ${id} has stopped. Restart it with a line that gives its "state"`);
+    }
     const [message, count] = this.#decode(id, json);
     if ("to" in message && message.to !== id) {
       const rule = this.disk === "logged" ? ". A host must check `to` (rule 3 of the contract for hosts)" : "";

@@ -7,6 +7,8 @@ import { DEFAULT_OPTIONS, type Options } from "../../../../../core/options.ts";
 import { bootstrap } from "../../../../../core/start.ts";
 import { shellOf } from "../../../../json/shell_marks.ts";
 import { anyNumber } from "../../../../json/values.ts";
+import type { Disruption } from "../../../common/disruption.ts";
+import { encodeEvent } from "./event_line.ts";
 import { versionFor } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
@@ -15,6 +17,8 @@ import { Node } from "./node.ts";
 export interface LogTraits {
   /** The source of the log lacks steps, so their absence does not mean that lines were lost. */
   readonly partial?: true | undefined;
+  /** The log states every stop, every change of the links and every lost message. */
+  readonly events?: "logged";
 }
 
 /** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
@@ -66,6 +70,20 @@ export class LogWriter {
   /** Returns the line that delivers `message` to node `id`. */
   message(id: NodeId, message: Message, at: number | null = null): string {
     return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
+  }
+}
+
+/** An input of a node, or a disruption. */
+export type WholeRunEvent = { readonly type: "input"; readonly node: NodeId; readonly message: Message } | Disruption;
+
+/** The lines of a log that has all of a run: the first state of each node, and every event after that. */
+export function* linesOfWholeRun(nodes: Iterable<Node>, events: Iterable<WholeRunEvent>): Generator<string> {
+  const writer = new LogWriter({ events: "logged" });
+  for (const node of nodes) yield* writer.begin(node);
+  for (const event of events) {
+    if (event.type === "input") yield writer.message(event.node, event.message);
+    else if (event.type === "restart") yield* writer.begin(event.state);
+    else yield encodeEvent(event);
   }
 }
 

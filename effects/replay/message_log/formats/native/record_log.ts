@@ -2,6 +2,8 @@
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
 import { type Step, step as coreStep } from "../../../../../core/step.ts";
+import { decodeOrThrow, type OptionTable } from "../../../../base/options/decode.ts";
+import { FUNCTION } from "../../../../base/options/types.ts";
 import { Message } from "./message.ts";
 import { isSameState, LogWriter } from "./log_writer.ts";
 import { type Numbering, numberingFor } from "./numbering.ts";
@@ -14,10 +16,6 @@ export interface RecordLogOptions {
   readonly write?: (line: string) => void;
   /** The reducer to wrap. Default: the core's `step`. */
   readonly step?: (node: Node, message: Message) => Step;
-}
-
-/** The options of {@linkcode recordLog}, including the numbering of lines. */
-export interface NumberedLogOptions extends RecordLogOptions {
   /**
    * Begins each line with the recorder's id, the line's number and a checksum, and repeats the nodes' states after each
    * megabyte. `replay` then finds the lines in any logger's output, and knows which are missing. With `true`, the id is
@@ -26,6 +24,13 @@ export interface NumberedLogOptions extends RecordLogOptions {
    */
   readonly numbered?: boolean | { readonly id: string };
 }
+
+const RECORD_LOG_OPTIONS: OptionTable<RecordLogOptions> = {
+  now: FUNCTION,
+  write: FUNCTION,
+  step: FUNCTION,
+  numbered: { name: "true, false or { id }", is: (value) => typeof value === "boolean" || "id" in Object(value) },
+};
 
 /** A log that is being recorded. */
 export interface RecordedLog {
@@ -57,12 +62,8 @@ export interface RecordedLog {
  * ]);
  * ```
  */
-export function recordLog(options?: NumberedLogOptions): RecordedLog;
-/** Creates a message log without numbers. */
-// This signature comes last, because `Parameters<typeof recordLog>` takes the last one.
-export function recordLog(options?: RecordLogOptions): RecordedLog;
-export function recordLog(options: RecordLogOptions = {}): RecordedLog {
-  const { numbered }: NumberedLogOptions = options;
+export function recordLog(given: RecordLogOptions = {}): RecordedLog {
+  const { numbered, ...options } = decodeOrThrow(given, RECORD_LOG_OPTIONS);
   return recordWith(numberingFor(numbered), options);
 }
 

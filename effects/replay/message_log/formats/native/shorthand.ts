@@ -35,6 +35,13 @@ const ENTRY_FIELDS: ReadonlySet<string> = new Set(["index", "term", "type", "siz
 const ENTRY_TYPES: ReadonlySet<unknown> = new Set([undefined, "normal", "confChange", "confChangeV2", "empty"]);
 
 const ID_FIELDS = ["node", "id", "from", "to", "leaderId", "candidateId", "peer", "transferee"];
+const NUMBER_FIELDS = new Set([
+  ...ID_FIELDS,
+  ...["term", "index", "commit", "ticket", "count", "vote", "votedFor", "currentTerm", "commitIndex", "lastApplied"],
+  ...["leaderCommit", "prevLogIndex", "prevLogTerm", "lastLogIndex", "lastLogTerm", "matchIndex"],
+]);
+/** The fields that hold further numbers. Entries are not among them, because their fields may belong to a command. */
+const OBJECT_FIELDS = new Set(["prev", "last", "hint"]);
 const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
   [...MESSAGE_TYPES.names, "AppendEntries", "AppendEntriesResponse", "AppendEntriesReply", "RequestVoteReply"].map((
     type,
@@ -44,7 +51,7 @@ const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
 const TYPES: ReadonlySet<string> = new Set(MESSAGE_TYPES.names);
 
 /**
- * Removes the quotes around the node ids of a line, reads a type such as `REQUEST_VOTE` as `RequestVote`, and expands
+ * Removes the quotes around the ids, terms and indexes of a line, reads a type such as `REQUEST_VOTE` as `RequestVote`, and expands
  * states that are written as in the paper. The logs of other implementations have all of these too, so they must not
  * decide which format a log has.
  */
@@ -56,9 +63,14 @@ export function withPlainSpelling(line: Json, isNested = false): Json {
       : typeof value === "string" && /^\d{1,15}$/.test(value)
       ? Number(value)
       : value;
-  for (const name in line) if (ID_FIELDS.includes(name) || name === "message") plain[name] = respell(line[name]);
+  for (const [name, value] of Object.entries(line)) {
+    if (NUMBER_FIELDS.has(name) || name === "message" || name === "state") plain[name] = respell(value);
+    else if (OBJECT_FIELDS.has(name) && isObject(value)) {
+      plain[name] = { ...value, index: respell(value.index), term: respell(value.term) };
+    }
+  }
   if (Array.isArray(line.nodes)) plain.nodes = line.nodes.map(respell).map(expandState);
-  if (!isNested && "state" in line) plain.state = expandState(line.state);
+  if (!isNested && "state" in line) plain.state = expandState(plain.state);
   if (typeof line.type === "string") {
     plain.type = TYPES_IN_LOWER_CASE.get(line.type.toLowerCase().replace(/[_-]/g, "")) ?? line.type;
   }

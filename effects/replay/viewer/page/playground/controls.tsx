@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { PRESETS } from "../../playground/presets.ts";
-import { toDenoTest } from "../../playground/run.ts";
+import { MAX_COMMAND_CHARS, toDenoTest } from "../../playground/run.ts";
 import { IconButton } from "../icon.tsx";
 import {
   act,
@@ -10,6 +10,7 @@ import {
   cursor,
   fork,
   frames,
+  link,
   load,
   playing,
   preset,
@@ -20,10 +21,14 @@ import {
   speed,
   stepBack,
   stepForward,
+  updateUrl,
 } from "./store.ts";
+import { errorMessage } from "../store.ts";
 
 /** The command to propose. If it is empty, a numbered one is used. */
 const command = signal("");
+
+const copiedLink = signal("");
 
 /** The keyboard shortcuts and their descriptions, for the help panel. */
 export const KEYS: readonly (readonly [keys: string, description: string])[] = [
@@ -64,7 +69,7 @@ export function Scenarios(): JSX.Element {
         <button
           key={one.id}
           type="button"
-          aria-pressed={one === preset.value}
+          aria-pressed={one.id === preset.value.id}
           onClick={() => load(one)}
         >
           {one.title}
@@ -83,6 +88,7 @@ export function SaveButtons(): JSX.Element {
         Save message log
       </button>
       <button type="button" onClick={saveTest}>Save as deno test</button>
+      <button type="button" onClick={copyLink}>{copiedLink.value === link.value ? "Link copied" : "Copy link"}</button>
     </div>
   );
 }
@@ -138,6 +144,8 @@ export function NodeActions(): JSX.Element {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     propose();
+    // The shortcuts, such as Space, do not work while the field has the focus.
+    if (document.activeElement instanceof HTMLInputElement) document.activeElement.blur();
   };
   return (
     <div class="actions" role="group" aria-label={`Actions for node ${id}`}>
@@ -149,7 +157,7 @@ export function NodeActions(): JSX.Element {
           <input
             type="text"
             aria-label="Command"
-            maxLength={40}
+            maxLength={MAX_COMMAND_CHARS}
             placeholder={defaultCommand()}
             value={command.value}
             onInput={(event) => command.value = event.currentTarget.value}
@@ -203,7 +211,8 @@ function defaultCommand(): string {
 
 function propose(): void {
   if (!cluster.value.isUp(selectedNode.value)) return;
-  act(["propose", command.value || defaultCommand(), selectedNode.value]);
+  const text = command.value === "" ? defaultCommand() : command.value.trim().toWellFormed();
+  if (text !== "") act(["propose", text, selectedNode.value]);
   command.value = "";
 }
 
@@ -218,6 +227,17 @@ function heal(): void {
 function dropOldest(): void {
   const [packet] = cluster.value.inFlight();
   if (packet !== undefined) act(["drop", { id: packet.id }]);
+}
+
+async function copyLink(): Promise<void> {
+  playing.value = false;
+  updateUrl();
+  try {
+    await navigator.clipboard.writeText(location.href);
+    copiedLink.value = location.hash;
+  } catch {
+    errorMessage.value = "The browser does not let this page copy. The link is in the address bar.";
+  }
 }
 
 function download(name: string, text: string): void {

@@ -95,7 +95,8 @@ export function LogTable(): JSX.Element {
         </table>
       </div>
       <p class="legend">
-        Each entry shows its term and command. Solid entries are committed; dashed entries are not yet.
+        Each entry shows its term and command. Solid entries are committed; dashed entries are not yet. In the
+        explanations, 3/2 is index 3 of term 2.
       </p>
     </section>
   );

@@ -5,11 +5,12 @@ import { listenToKeys } from "../keys.ts";
 import { KEYS, NodeActions, Playback, SaveButtons, Scenarios, shortcut } from "./controls.tsx";
 import { Explanations, Guide, InFlight, LogTable } from "./panels.tsx";
 import { Ring } from "./ring.tsx";
-import { animate } from "./store.ts";
+import { animate, syncLink } from "./store.ts";
 
 export function Playground(): JSX.Element {
   useLayoutEffect(() => listenToKeys(shortcut), []);
   useLayoutEffect(animate, []);
+  useLayoutEffect(syncLink, []);
   return (
     <main class="playground" onClick={releaseFocus}>
       <Scenarios />

@@ -2,15 +2,14 @@
 import { batch, computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { TestCluster } from "../../../cluster/test_cluster.ts";
 import type { Action } from "../../playground/action.ts";
+import { formatLink, type LinkedRun, MAX_LINK_CHARS } from "../../playground/link.ts";
 import type { Note } from "../../playground/narrate.ts";
 import { framesOf, type Preset, PRESETS } from "../../playground/presets.ts";
-import { type Frame, nextFrame } from "../../playground/run.ts";
-import { errorMessage } from "../store.ts";
+import { type Frame, MAX_ACTIONS, nextFrame } from "../../playground/run.ts";
+import { errorMessage, tab } from "../store.ts";
 
 /** The duration of a tick at normal speed. */
 const TICK_MS = 200;
-/** Every frame is kept for rewinding, so an unattended page must stop eventually. */
-const MAX_FRAMES = 10_000;
 /** How far "Next event" searches. It exceeds the longest election timeout. */
 const MAX_SKIPPED_FRAMES = 60;
 
@@ -31,16 +30,55 @@ export const frames: ReadonlySignal<readonly Frame[]> = computed(() => runs.valu
 export const frame: ReadonlySignal<Frame> = computed(() => frames.value[cursor.value]);
 export const cluster: ReadonlySignal<TestCluster> = computed(() => frame.value.cluster);
 
-/** Starts a scenario from its first frame. */
+export const link: ReadonlySignal<string> = computed(() =>
+  formatLink({ preset: preset.value, frames: frames.value, cursor: cursor.value })
+);
+
+/** Starts a scenario from its first frame. The browser's history keeps the current run. */
 export function load(next: Preset): void {
+  keepInHistory();
+  show({ preset: next, frames: framesOf(next), cursor: 0 });
+  updateUrl();
+}
+
+/** Shows a run, and plays it if it is a scenario at its start. */
+export function show(run: LinkedRun): void {
+  const script = framesOf(run.preset);
+  const isScript = run.frames.length >= script.length &&
+    (script.length === 1 || run.frames[script.length - 1].chapter !== null);
   batch(() => {
-    preset.value = next;
-    runs.value = [framesOf(next)];
+    preset.value = run.preset;
+    // The guide's steps refer to the script, which is always the first run.
+    runs.value = isScript ? [run.frames] : [script, run.frames];
     selectedNode.value = 1;
     errorMessage.value = "";
-    seek(0, 0);
-    playing.value = !matchMedia("(prefers-reduced-motion: reduce)").matches;
+    seek(run.cursor, runs.value.length - 1);
+    const isNew = run.cursor === 0 && isScript && run.frames.length === script.length;
+    playing.value = isNew && !matchMedia("(prefers-reduced-motion: reduce)").matches;
   });
+}
+
+/** Writes the visible run into the URL, so that a reload or a link restores it. */
+export function updateUrl(): void {
+  if (tab.peek() !== "playground" || location.hash === link.peek()) return;
+  if (link.peek().length <= MAX_LINK_CHARS) history.replaceState(null, "", link.peek());
+  else errorMessage.value = "The run is now too long for a link, so a reload would lose its end. Save it instead.";
+}
+
+/** Browsers limit how often a page may change its URL. */
+const MIN_URL_INTERVAL_MS = 350;
+
+/** Keeps the URL up to date while the run plays or is rewound, until the returned function is called. */
+export function syncLink(): () => void {
+  updateUrl();
+  const timer = setInterval(updateUrl, MIN_URL_INTERVAL_MS);
+  return () => clearInterval(timer);
+}
+
+/** Call before the visible run is replaced or left, so that the back button returns to it. */
+export function keepInHistory(): void {
+  updateUrl();
+  history.pushState(null, "", location.hash || "#");
 }
 
 /** Pauses at a frame of a run. */
@@ -55,6 +93,7 @@ export function seek(index: number, run: number = runIndex.value): void {
 
 /** Starts a new run from the visible frame. The current run is kept. */
 export function fork(): void {
+  keepInHistory();
   batch(() => {
     runs.value = [...runs.value, frames.value.slice(0, cursor.value + 1)];
     runIndex.value = runs.value.length - 1;
@@ -64,8 +103,8 @@ export function fork(): void {
 /** Applies an action to the visible frame, and forks first if later frames exist. */
 export function act(action: Action): void {
   try {
-    if (cursor.value >= MAX_FRAMES) {
-      throw new Error(`The run has reached its limit of ${MAX_FRAMES} steps. Save it or reset it.`);
+    if (cursor.value >= MAX_ACTIONS) {
+      throw new Error(`The run has reached its limit of ${MAX_ACTIONS} steps. Save it or reset it.`);
     }
     const next = nextFrame(frame.value, action);
     batch(() => {
@@ -73,6 +112,7 @@ export function act(action: Action): void {
       runs.value = runs.value.with(runIndex.value, [...frames.value, next]);
       cursor.value++;
     });
+    if (action[0] !== "tick") updateUrl();
   } catch (error) {
     playing.value = false;
     errorMessage.value = error instanceof Error ? error.message : String(error);

@@ -1,0 +1,69 @@
+// Explains a vote with the terms and indexes that decided it. The playground, the viewer and the commands all use these words.
+import * as O from "fp-ts/lib/Option.js";
+import type { Message, RequestPreVote, RequestVote } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Outbox } from "../../../core/outbox.ts";
+import { whyNoVote } from "../../../core/vote.ts";
+import { many, milliseconds, position } from "./describe.ts";
+import { forEachSent } from "./message_origin.ts";
+
+type Request = RequestVote | RequestPreVote;
+
+export function isVoteRequest(message: Message): message is Request {
+  return message.type === "RequestVote" || message.type === "RequestPreVote";
+}
+
+/**
+ * What `voter` does with a request, and why: `votes for node 2 in term 2, because …`. `voter` is the state before the
+ * step, and `outbox` is the step's result.
+ */
+export function describeVote(voter: Node, request: Request, outbox: Outbox): string {
+  let isAnswered = false;
+  forEachSent(outbox, (sent) => isAnswered ||= "granted" in sent);
+  const [grants, refuses] = request.type === "RequestVote"
+    ? ["votes", "refuses to vote"]
+    : ["would vote", "would not vote"];
+  const verb = O.isNone(whyNoVote(voter, request)) ? grants : isAnswered ? refuses : "ignores the request to vote";
+  return `${verb} for node ${request.from} in term ${request.term}, because ${reasonForVote(voter, request)}`;
+}
+
+/** Why `voter` grants, refuses or ignores a request, as a clause. */
+export function reasonForVote(voter: Node, request: Request): string {
+  const why = O.toNullable(whyNoVote(voter, request));
+  const compareLogs = (relation: string): string =>
+    `node ${request.from}'s log (${position(request.last)}) is ${relation} its own (${position(voter.log.last)})`;
+  switch (why?.type) {
+    case undefined: {
+      const isRepeated = voter.term === request.term && O.toNullable(voter.vote) === request.from;
+      const vote = `it has ${isRepeated ? "voted for no other node" : "not voted"} in term ${request.term}`;
+      return `${vote}, and ${compareLogs("at least as up to date as")}`;
+    }
+    case "StaleTerm":
+      return `it is already in term ${why.term}`;
+    case "LeaderActive": {
+      if (why.lead === voter.id) return "it is the leader and recently heard from a majority";
+      const when = voter.electionElapsed === 0 ? "just" : many(voter.electionElapsed, "tick");
+      return `it has heard from leader ${why.lead} ${when} before, within the election timeout`;
+    }
+    case "Promised": {
+      const { election: { isPromiseRenewed, promisedMs, shortPromise }, options: { promiseMs = 0 } } = voter;
+      const isRenewed = isPromiseRenewed || shortPromise?.isRenewed;
+      const left = milliseconds(Math.max(promisedMs, shortPromise?.remainingMs ?? 0, isRenewed ? promiseMs : 0));
+      return `it promised at its last heartbeat or restart not to vote for another ${left}, which protects leases`;
+    }
+    case "LacksLostEntries":
+      return `it lost log entries up to ${position(why.lost)} to corruption, and the candidate's log ends at ` +
+        position(request.last);
+    case "EmptyLog":
+      return "the candidate's log is empty, although the cluster already has a log";
+    case "HigherTermAnnounced":
+      return `it is waiting for a restored node that starts in term ${why.term} to campaign`;
+    case "VotedForAnother":
+      if (request.term > voter.term) return "it is campaigning too, and goes first by priority or ID";
+      return `it has voted for ${why.vote === voter.id ? "itself" : `node ${why.vote}`} in term ${voter.term}`;
+    case "LeaderKnown":
+      return `it knows that node ${why.lead} leads term ${voter.term}`;
+    case "LogBehind":
+      return compareLogs("less up to date than");
+  }
+}
