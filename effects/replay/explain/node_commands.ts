@@ -1,13 +1,18 @@
 // Describes the commands in a recording of `startNode`, whose entries wrap each command with its time and its session.
 import * as O from "fp-ts/lib/Option.js";
+import { inspect } from "node:util";
 import type { Bytes } from "../../../core/entry.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
+import { decodeValue } from "../../machine/values/decode.ts";
+import { isTagged } from "../../machine/values/format.ts";
 import type { Describer } from "./describe_entry.ts";
 import type { KeyOptions } from "./key_writes.ts";
 import { commandIn, describeKvData } from "./kv_data.ts";
 
 /** The maximum number of characters shown of a JSON command. */
 const MAX_SHOWN_CHARS = 200;
+
+const ONE_LINE = { breakLength: Infinity, compact: true, depth: 16, maxArrayLength: null, maxStringLength: null };
 
 /** A user's function, which may throw or return anything. */
 type OwnDescriber = (data: Bytes) => unknown;
@@ -25,9 +30,10 @@ export function nodeCommandWords(own?: OwnDescriber): KeyOptions {
   return { describe: describerOf(abridge), fullText: describerOf((json) => json) };
 }
 
-/** The text on one line, if the bytes are JSON. */
+/** The text on one line, if the bytes are JSON, or a value that JSON cannot hold. */
 function jsonIn(command: Bytes): string | null {
   return O.toNullable(O.tryCatch(() => {
+    if (isTagged(command)) return escapeControls(inspect(decodeValue(command), ONE_LINE));
     const text = new TextDecoder("utf-8", { fatal: true }).decode(command);
     JSON.parse(text);
     return escapeControls(text.trim().replaceAll(/[\t\n\r]+/g, " "));

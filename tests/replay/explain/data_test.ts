@@ -6,6 +6,7 @@ import { type Bytes, type Message, proposal } from "../../../core/mod.ts";
 import { describeEntry } from "../../../effects/replay/explain/describe_entry.ts";
 import { quoted } from "../../../effects/replay/common/quoted.ts";
 import { describeKvData, kvRequestIn } from "../../../effects/replay/explain/kv_data.ts";
+import { nodeCommandWords } from "../../../effects/replay/explain/node_commands.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
@@ -182,3 +183,9 @@ Deno.test("without a session, an identical payload counts as a retry only if it 
 function inSession(session: number, sequence: number, acknowledged = sequence - 1): Bytes {
   return encodeEnvelope({ type: "InSession", session, sequence, acknowledged, command: kvCommandCodec.encode(PUT) });
 }
+
+Deno.test("a command that JSON cannot hold is shown as its value", () => {
+  const command = bytes('RFV1\n["\\u0000","Object","amount",["\\u0000","bigint","3039"]]\n');
+  const entry = proposal(encodeEnvelope({ type: "Plain", command }));
+  assertEquals(describeEntry(entry, nodeCommandWords()), "{ amount: 12345n }");
+});
