@@ -261,6 +261,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const leadership = this.leadership = new Leadership({
       ...context,
       ...{ applier, cluster, connections, delays, disk, leaderWork, moves, network, pauses, probes, rpc, transfers },
+      awaitsChosenState: () => marks !== null && marks.donor !== null,
       isLeaving,
     });
 

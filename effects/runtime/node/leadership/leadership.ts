@@ -47,6 +47,7 @@ import { poll } from "./poll.ts";
 import type { Transfers } from "./transfers.ts";
 
 interface LeadershipParts extends ViewParts {
+  readonly awaitsChosenState: () => boolean;
   readonly connections: Connections;
   readonly moves: Moves;
   readonly rpc: PeerClient;
@@ -211,7 +212,8 @@ export class Leadership {
     const { applier, cluster, connections, engine, leaderWork: { needsLease }, settings } = this.#parts;
     const { clusterExists, status } = engine.node.election;
     if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
-    const corrupt = applier.corruption !== null;
+    // The node whose state the operator has chosen may lack entries, which only a leader can give it.
+    const corrupt = applier.corruption !== null && !this.#parts.awaitsChosenState();
     const { priority } = this.#state;
     // To the reducer, a disk that is about to take no more entries, or has lost its directory, is as good as stalled.
     const stalled = this.#state.stalled !== null || this.#parts.disk.isExcused || this.#parts.disk.directory.isLost;

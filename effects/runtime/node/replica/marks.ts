@@ -118,8 +118,9 @@ export class Marks {
     if (index !== this.#quiet.index) this.#quiet = { index, since: now };
     if (this.#isAtRest) this.#markIfDue({ type: "Quiet", quietMs: now - this.#quiet.since });
     // Each new mark is exchanged at once. This repeats an exchange that a peer has missed.
-    if (now - this.#exchangedAt >= this.#schedule.baseMs) this.#exchange();
-    if (this.#guard.standing.type === "Suspended") this.#compare();
+    const isDue = now - this.#exchangedAt >= this.#schedule.baseMs;
+    if (isDue) this.#exchange();
+    if (isDue || this.#guard.standing.type === "Suspended") this.#compare();
   }
 
   /** Call when a peer's snapshot has replaced the state. `from` is the donor of a repair. */
@@ -203,8 +204,7 @@ export class Marks {
       if (mark === null || signal.aborted) return;
       const [guard, actions] = stepGuard(this.#guard, { type: "Marked", mark });
       this.#take([guard, this.#hasRoom() ? actions : []]);
-      this.#exchange();
-      this.#compare();
+      this.#exchange(); // The responses lead to a comparison, so the peers have this mark before it stops the node.
     });
   }
 

@@ -5,8 +5,6 @@ import { loadMetadata, saveMetadata } from "../../../../../effects/runtime/node/
 import { right } from "../../../../support/either.ts";
 import { fee, FOLDER, type Machine, type Options, PERIOD_MS, Service, storing } from "./service.ts";
 
-const STRICT: Options = { strictReplay: true };
-
 /** Edits the stored marks of a stopped node, and returns them as they were. */
 async function editMarks(service: Service, edit = (marks: unknown[][]): unknown => marks): Promise<unknown[][]> {
   const storage = right(
@@ -24,7 +22,7 @@ Deno.test("an idle node writes nothing", async () => {
   let operations = 0;
   const onOperation = ({ type }: { type: string }) => void (/write|sync/.test(type) && operations++);
   service.disks.set(1, raft.memoryDisk({ onOperation }));
-  for (const id of service.cluster.keys()) await service.start(id, fee(2), STRICT);
+  for (const id of service.cluster.keys()) await service.start(id, fee(2));
   await service.write(3);
   await service.settle();
   assertGreater(operations, 0);
@@ -33,18 +31,18 @@ Deno.test("an idle node writes nothing", async () => {
   assertEquals(operations, 0);
 });
 
-Deno.test("a node stores its last 16 marks, and the whole state's at a close", async () => {
+Deno.test("a node stores its last marks, and the whole state's at a close", async () => {
   await using service = await Service.started(fee(2), { appVersion: 7 }, 1);
   await service.write(25, { gapMs: PERIOD_MS });
   const { applied, term } = service.node(1).status();
   await service.close(1);
   const marks = await editMarks(service);
-  assertEquals(marks.map(([, , kind]) => kind), [...Array(15).fill("sample"), "whole"]);
-  assertEquals(marks[15], [applied, term, "whole", marks[15][3], 7]);
+  assertEquals(marks.map(([, , kind]) => kind), ["part", "part", "full"]);
+  assertEquals(marks[2], [applied, term, "full", marks[2][3], 7]);
 });
 
 Deno.test("a node on a full disk stores no mark, and keeps running", async () => {
-  await using service = await Service.started(fee(2), STRICT, 1);
+  await using service = await Service.started(fee(2), {}, 1);
   await service.write(3);
   const { applied } = service.node(1).status();
   service.disk(1).resize(service.disk(1).used());
@@ -75,14 +73,14 @@ Deno.test("a start skips marks that are damaged, unknown or of other entries, an
     [(marks) => useless(marks[marks.length - 1]), false],
     [(marks) => [...useless(marks[marks.length - 1]), wrong(marks[marks.length - 1])], true],
   ];
-  for (const [edit, isAlarmed] of edits) {
+  for (const [edit, stops] of edits) {
     await using service = await Service.started(fee(2), {}, 1);
     await service.write(3);
     await service.close(1);
     await editMarks(service, edit);
     await service.start(1, fee(2));
-    await service.write(1);
-    assertEquals(service.errors.length, Number(isAlarmed));
+    await service.settle();
+    assertEquals(service.stopped, stops ? [1] : []);
   }
 });
 
@@ -95,25 +93,25 @@ Deno.test("the half-applied command of an apply that throws leaves no mark", asy
       return [state, null];
     },
   });
-  await using service = await Service.started(fragile(false), STRICT, 1);
+  await using service = await Service.started(fragile(false), {}, 1);
   await service.write(3);
   await service.wait(service.node(1).propose("bad"));
   const reason = JSON.stringify(await service.wait(service.node(1).stopped));
   assertMatch(reason, /StateMachineFailed.*A bug\. Fix `apply`.*readHistory.*If no fix is possible.*skipEntries/);
   await service.settle();
-  await service.start(1, fragile(true), STRICT);
+  await service.start(1, fragile(true));
   assertEquals([(await service.state(1)).rows.bad, service.alarms], ["done", []]);
 });
 
 Deno.test("skipping an applied entry is no changed history, and later replays are checked again", async () => {
-  await using service = await Service.started(fee(2), STRICT, 1);
+  await using service = await Service.started(fee(2), {}, 1);
   await service.write(2);
-  const skipping = { ...STRICT, skipEntries: [service.node(1).status().applied] };
+  const skipping = { skipEntries: [service.node(1).status().applied] };
   await service.write(1);
   await service.start(1, fee(2), skipping);
   assertEquals([Object.keys((await service.state(1)).rows), service.alarms], [["row 1", "row 3"], []]);
   for (const node of [await service.start(1, fee(3), skipping)]) await service.wait(node.stopped);
-  for (const node of [await service.start(1, fee(2), STRICT)]) await service.wait(node.stopped);
+  for (const node of [await service.start(1, fee(2))]) await service.wait(node.stopped);
   assertEquals(service.alarms.length, 2);
 });
 
@@ -129,7 +127,7 @@ Deno.test("a state with a cycle, and a digest that throws, stop nothing", async 
   for (const options of [() => ({}), failing]) {
     await using service = new Service({ size: 1 });
     for (let start = 0; start < 2; start++) {
-      await service.start(1, cyclic, { ...STRICT, ...options() as Options });
+      await service.start(1, cyclic, options() as Options);
       await service.write(3, { gapMs: PERIOD_MS });
     }
     assertEquals([service.node(1).status().integrity, service.errors], [undefined, []]);

@@ -1,60 +1,115 @@
-// What nodes report when their states differ from each other.
+// What nodes do when their states differ from each other.
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import * as raft from "../../../../../effects/mod.ts";
 import { summarize } from "../../../../../effects/runtime/status/summarize.ts";
-import { right } from "../../../../support/either.ts";
+import { left, right } from "../../../../support/either.ts";
 import { servedReport } from "../../../diagnosis/faulty_cluster.ts";
-import { fee, IDS, type Machine, Service, type State, storing } from "./service.ts";
+import { choicesIn, fee, IDS, type Machine, type Options, PERIOD_MS, Service, type State, storing } from "./service.ts";
 
-function statusText(service: Service): string {
-  const reports = [...service.nodes.values()].map((node) => servedReport(node));
+function statusText(service: Service, ids: readonly number[]): string {
+  const reports = ids.map((id) => servedReport(service.node(id)));
   return JSON.stringify(summarize(1, { reports, unanswered: [] }));
 }
 
-Deno.test("a state that differs from its peers' is named once, and nothing is stopped or repaired", async () => {
-  await using service = new Service();
-  for (const id of IDS) {
-    await service.start(id, fee(id === 3 ? 3 : 2), { strictReplay: true, appVersion: id === 3 ? 2 : 1 });
-  }
-  await service.write(40, { gapMs: 3_000 });
-  // The alarm outlasts the absence of the node that differs.
-  service.network.partition([[1, 2], [3]]);
+Deno.test("an outvoted node stops at every start, its peers serve on, and the old code brings it back", async () => {
+  await using service = await Service.started(fee(2));
   await service.settle();
-  service.network.healAll();
-  await service.settle();
+  await service.write(10);
+  await service.kill(3);
+  await service.start(3, fee(3), { appVersion: 2 });
+  const error = await service.refusal(3);
+  assertMatch(error, /^Integrity problem on node 3: at index \d+, the state differs from that of nodes 1, 2\./);
+  assertEquals(left(await service.node(3).read(null, { consistency: "stale" })).type, "Rejected");
+  await service.write(5);
   assertEquals([service.alarmed, service.alarms.map(({ id }) => id).sort()], [IDS, IDS]);
-  for (const { message } of service.alarms) {
-    assertMatch(
-      message,
-      /node 3: at index \d+, the state is not the same on nodes 1, 2 as on node 3.*different values of/,
-    );
-  }
-  assertEquals((await service.state(3)).rows["row 1"], { amount: 1, fee: 3 });
+  const text = statusText(service, [1, 2]);
+  assertEquals([text.match(/at index \d+, the/g)?.length, text.match(/its error says/g)?.length], [1, 1], text);
+
+  service.network.partition([[1, 2], [3]]);
+  await service.start(3, fee(3), { appVersion: 2 });
+  assertEquals(await service.refusal(3), error);
+  service.network.healAll();
+  await service.start(3, fee(2));
+  await service.settle();
+  assertEquals([await service.state(3), service.alarmed], [await service.state(1), []]);
 });
 
-Deno.test("a mistake that shows in replies and states is logged once by each node, and once by status", async () => {
+Deno.test("an outvoted node copies the majority's state with the value that its error prints", async () => {
+  await using service = new Service();
+  for (const id of IDS) await service.start(id, fee(id === 3 ? 3 : 2));
+  await service.write(3);
+  await service.wait(service.node(3).compact());
+  const [keep] = choicesIn(await service.refusal(3));
+  await service.start(3, fee(2)); // Its snapshot has the wrong state.
+  await service.refusal(3);
+  await service.write(3);
+  const node = await service.start(3, fee(2), { keep });
+  const stale = right(await service.wait(node.read(null, { consistency: "stale" })));
+  assertEquals(stale.rows["row 1"], { amount: 1, fee: 2 });
+  await service.settle();
+  assertEquals([await service.state(3), service.alarmed], [await service.state(1), []]);
+});
+
+Deno.test("without a majority, every node refuses requests at once, and stops after 15 s", async () => {
   await using service = new Service();
   const machine: Machine = {
     initial: { rows: {} },
     apply: (state, n) => [state, (state.rows[n] = service.random.next()) as never],
   };
   for (const id of IDS) await service.start(id, machine);
-  await service.write(40, { gapMs: 2_000 });
-  assertEquals(service.errors.map(({ id }) => id).sort(), IDS);
-  for (const { id, message } of service.errors) assertMatch(message, new RegExp(`^Integrity problem on node ${id}:`));
-  const text = statusText(service);
-  assertEquals([text.match(/at index \d+, the/g)?.length, text.match(/readHistory/g)?.length], [1, 1], text);
-  assertNotMatch(text + service.errors[0].message, /RAFT/);
+  await service.write(1);
+  await service.clock.runUntil(() => service.alarmed.length === 3, 2 * PERIOD_MS);
+  await service.clock.advance(PERIOD_MS);
+  for (const node of service.nodes.values()) {
+    const requests = [node.read(null), node.read(null, { consistency: "stale" }), node.propose(2), node.backup()];
+    for (const result of await service.wait(Promise.all(requests))) {
+      assertMatch(JSON.stringify(left(result as never)), /differs/);
+    }
+  }
+  assertEquals([service.stopped, service.errors.map(({ id }) => id).sort()], [[], IDS]);
+  await service.clock.advance(3 * PERIOD_MS);
+  assertEquals(service.stopped, IDS);
+  for (const error of service.refusals.values()) assertNotMatch(error, /To undo/);
 });
 
-Deno.test("status gives the advice about changed replays once", async () => {
-  await using service = await Service.started(fee(2));
+Deno.test("a digest makes no node overwrite another", async () => {
+  const code = (percent: number): Options => {
+    const inner = raft.stateMachineOf(fee(percent));
+    return { stateMachine: { ...inner, digest: async () => JSON.stringify(await inner.query(null)) } };
+  };
+  await using service = new Service();
+  for (const id of IDS) await service.start(id, fee(2), code(id === 3 ? 2 : 3));
+  await service.clock.advance(70_000);
   await service.write(3);
+  await service.clock.advance(200_000);
+  assertEquals(service.stopped, [3]);
+
+  // The majority was wrong, and the stopped node still has the right state.
+  await service.start(3, fee(2), code(2));
+  const keep = choicesIn(await service.refusal(3)).at(-1);
+  for (const id of [3, 1, 2]) await service.start(id, fee(2), { ...code(2), keep });
   await service.settle();
-  for (const id of IDS) await service.start(id, fee(3));
+  for (const id of IDS) assertEquals((await service.state(id)).rows["row 1"], { amount: 1, fee: 2 });
+});
+
+Deno.test("durable replicas without a majority refuse requests, but keep running until they are repaired", async () => {
+  await using service = new Service();
+  const code = (id: number): Options => {
+    const inner = raft.stateMachineOf(fee(id));
+    const durability = { index: 0, records: [], durable: () => 0, sync: () => Promise.resolve(0) };
+    return { stateMachine: { ...inner, durability, digest: async () => JSON.stringify(await inner.query(null)) } };
+  };
+  for (const id of IDS) await service.start(id, fee(id), code(id));
+  await service.write(1);
+  await service.clock.advance(130_000);
+  for (const node of service.nodes.values()) {
+    const results = await service.wait(Promise.all([node.read(null), node.propose(2)]));
+    for (const result of results) assertMatch(JSON.stringify(left(result as never)), /until it is repaired/);
+  }
+  for (const id of [2, 3]) await service.repair(id, 1);
   await service.settle();
-  const text = statusText(service);
-  assertEquals([text.match(/replaying entries/g)?.length, text.match(/To undo/g)?.length], [3, 1], text);
+  for (const id of IDS) assertEquals((await service.state(id)).rows["row 1"], { amount: 1, fee: 1 });
+  assertEquals([service.stopped, service.alarmed], [[], []]);
 });
 
 Deno.test("a node with a Redis address is advised the Redis command", async () => {
@@ -63,23 +118,22 @@ Deno.test("a node with a Redis address is advised the Redis command", async () =
   await service.write(1);
   await service.settle();
   assertMatch(service.alarms[0].message, /RAFT REPAIR/);
-  assertNotMatch(service.alarms[0].message, /readHistory/);
 });
 
-Deno.test("a new member that replays the log with other code is noticed", async () => {
+Deno.test("a new member that replays the log with other code stops", async () => {
   await using service = await Service.started(fee(2));
   await service.write(3);
   await service.start(4, fee(3));
-  right(await service.wait(service.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
+  await service.wait(service.node(1).changeMembers({ add: new Map([[4, "n4"]]) }));
   await service.settle();
-  assertEquals(service.alarmed, [1, 2, 3, 4]);
-  right(await service.wait(service.node(1).changeMembers({ remove: [4] })));
+  assertEquals(service.stopped, [4]);
   await service.close(4);
+  await service.wait(service.node(1).changeMembers({ remove: [4] }));
   await service.settle();
   assertEquals(service.alarmed, []);
 });
 
-Deno.test("the alarm names a query that changes the state as a possible cause", async () => {
+Deno.test("the error names a read that changes the state as a possible cause", async () => {
   await using service = new Service();
   const query = (state: State) => Object.assign(state, { count: 1 });
   for (const id of IDS) {
@@ -87,16 +141,17 @@ Deno.test("the alarm names a query that changes the state as a possible cause", 
   }
   await service.state(1);
   await service.write(1);
-  await service.settle();
-  assertMatch(service.alarms[0].message, /node 1: .*a `query` that changes the state/);
+  assertMatch(await service.refusal(1), /a read that changes the state/);
 });
 
-Deno.test("a Date that differs is noticed, although no snapshot can hold it", async () => {
-  await using service = new Service();
-  for (const id of IDS) await service.start(id, storing(() => new Date(id)));
-  await service.write(1);
-  await service.settle();
-  assertEquals(service.alarmed, IDS);
+Deno.test("a difference inside a Date, a Map or a bigint is noticed", async () => {
+  for (const row of [(id: number) => new Date(id), (id: number) => new Map([[1, id]]), BigInt]) {
+    await using service = new Service();
+    for (const id of IDS) await service.start(id, storing(() => row(Math.min(id, 2))));
+    await service.write(1);
+    await service.settle();
+    assertEquals(service.stopped, [1]);
+  }
 });
 
 Deno.test("neither a caller, a later command nor a watcher changes another watcher's event", async () => {

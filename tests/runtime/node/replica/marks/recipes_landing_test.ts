@@ -1,13 +1,9 @@
 // Runs the manual's recipes about changed machines, retries and digests, step by step.
-import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
-import * as raft from "../../../../../effects/mod.ts";
-import { memoryHostStorage, startHost } from "../../../../../effects/host/mod.ts";
+import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { readExamples } from "../../../../examples/manual.ts";
 import { tempDirectory } from "../../../../support/directory.ts";
 import { left, right } from "../../../../support/either.ts";
-import { fee, IDS, type Machine, type Options, Service, type State, storing } from "./service.ts";
-
-const STRICT: Options = { strictReplay: true };
+import { choicesIn, fee, FOLDER, IDS, type Machine, Service, storing } from "./service.ts";
 
 /** Imports the manual's code block that exports the function `name`. */
 async function fromManual(name: string) {
@@ -25,78 +21,80 @@ async function assertHealthy(service: Service): Promise<void> {
   assertEquals([service.alarmed, service.alarms.length], [[], before]);
 }
 
-Deno.test("undo: the old code gets the new appVersion once every member has had it", async () => {
+Deno.test("after a restart of all nodes with a changed rule, the old code undoes the mistake", async () => {
   await using service = await Service.started(fee(2), { appVersion: 1 });
   await service.write(5);
   const before = await service.state(1);
   await service.settle();
+  for (const id of IDS) await service.close(id);
   for (const id of IDS) await service.start(id, fee(3), { appVersion: 2 });
   await service.settle();
-  assertEquals([service.alarmed, service.node(1).status().appVersion], [IDS, 2]);
-  await assertRejects(() => service.start(1, fee(2), { appVersion: 1 }), Error, "give the old code `appVersion: 2`");
-  for (const id of IDS) await service.start(id, fee(2), { ...STRICT, appVersion: 2 });
+  assertEquals(service.stopped, IDS);
+  for (const id of IDS) await service.start(id, fee(2), { appVersion: 1 });
   assertEquals(await service.state(1), before);
   await assertHealthy(service);
 });
 
-Deno.test("accept: start without strictReplay, compact at once, and restart", async () => {
-  await using service = await Service.started(fee(2), STRICT);
-  await service.write(5, { gapMs: 5_000 });
-  const startNode = (async (settings) => {
-    const node = await raft.startNode(settings);
-    await node.compact();
-    return node;
-  }) as typeof raft.startNode;
-  for (const id of IDS) {
-    await service.start(id, fee(3), {
-      library: { ...raft, startNode },
-      stateMachine: service.slow(raft.stateMachineOf(fee(3))),
-    });
-    await service.start(id, fee(3), STRICT);
-  }
-  await service.settle();
-  await assertHealthy(service);
-  assertEquals((await service.state(1)).rows["row 1"], { amount: 1, fee: 3 });
-});
-
-for (const keepsServedValues of [false, true]) {
-  const keeps = keepsServedValues ? "the values that one node has served" : "the fix's values";
-  Deno.test(`a nondeterministic history stops every strict node, and the way out keeps ${keeps}`, async () => {
-    await using service = new Service();
-    const [faulty, fixed] = [storing(() => service.random.next()), storing((n) => n)];
-    for (const id of IDS) await service.start(id, faulty, STRICT);
+for (const order of [[1, 2, 3], [3, 2, 1]]) {
+  Deno.test(`the way out of a changed rule works in a rolling deploy to nodes ${order}, and only once`, async () => {
+    await using service = await Service.started(fee(2));
     await service.write(5);
     await service.wait(service.node(3).compact());
-    await service.write(5);
-    await service.settle();
-    assertEquals(service.alarmed, IDS);
-    const served = await service.state(2);
-    if (keepsServedValues) right(await service.wait(service.node(2).backup())).close();
-    else {
-      await service.kill(...IDS);
-      for (const id of IDS) {
-        const node = await service.start(id, faulty, STRICT);
-        const reason = await service.wait(node.stopped);
-        assert(reason.type === "StateMachineFailed", reason.type);
-        assertMatch(reason.message, /deploy the fix without `strictReplay`.*`compact\(\)`.*`repairFrom\(id\)`/);
-      }
+    await service.start(1, fee(3));
+    const [keep] = choicesIn(await service.refusal(1));
+    await service.write(5, { at: 2 });
+    for (const id of order) {
+      await service.start(id, fee(3), { keep });
+      await service.settle();
     }
+    // A node that its peers have outvoted before its turn restarts with the variable like the others.
+    assertEquals(service.stopped, []);
+    assertEquals((await service.state(3)).rows["row 1"], { amount: 1, fee: 3 });
+    await assertHealthy(service);
 
-    for (const id of IDS) await service.start(id, fixed);
-    await service.wait(service.node(2).compact());
-    for (const id of [1, 3]) await service.repair(id, 2);
+    await service.start(4, fee(4), { keep });
+    right(await service.wait(service.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
+    assertEquals(await service.state(4), await service.state(1));
+  });
+}
+
+Deno.test("a variable that stays set does not accept the next mistake", async () => {
+  await using service = await Service.started(fee(2), {}, 1);
+  await service.write(1);
+  await service.start(1, fee(3));
+  const [keep] = choicesIn(await service.refusal(1));
+  await service.start(1, fee(3), { keep });
+  await service.write(1);
+  await service.start(1, fee(4), { keep });
+  assertMatch(await service.refusal(1), /belongs to another error/);
+});
+
+for (const end of ["the nodes' own stop", "a power failure"]) {
+  Deno.test(`the way out of a nondeterministic history works after ${end}`, async () => {
+    await using service = new Service();
+    const [faulty, fixed] = [storing(() => service.random.next()), storing((n) => n)];
+    for (const id of IDS) await service.start(id, faulty);
+    await service.write(5);
+    const served = await service.state(2);
+    await service.clock.runUntil(() => service.alarmed.length === 3, 20_000);
+    if (end === "a power failure") {
+      await service.clock.advance(100);
+      await service.kill(...IDS);
+      for (const id of IDS) await service.start(id, fixed);
+    }
+    for (const id of IDS) await service.refusal(id);
+    const keep = choicesIn(await service.refusal(2)).at(-1);
+    for (const id of IDS) await service.start(id, fixed, { keep });
     await service.settle();
-    assertEquals(service.alarmed.filter((id) => id !== 2), []);
-    for (const id of IDS) await service.start(id, fixed, STRICT);
-    assertEquals((await service.state(1)).rows["row 1"], keepsServedValues ? served.rows["row 1"] : 1);
+    assertEquals((await service.state(1)).rows["row 1"], end === "a power failure" ? 1 : served.rows["row 1"]);
     await assertHealthy(service);
     await service.kill(...IDS);
-    for (const id of IDS) await service.start(id, fixed, STRICT);
+    for (const id of IDS) await service.start(id, fixed);
     await assertHealthy(service);
   });
 }
 
-Deno.test("session limits can change after a snapshot on every node, and change the history without one", async () => {
+Deno.test("session limits can change after a snapshot on every node, and stop the nodes without one", async () => {
   for (const compacts of [false, true]) {
     await using service = await Service.started(fee(2), { sessions: { max: 2 } });
     for (const n of [1, 2, 3]) await service.wait(service.node(1).propose(n, { idempotencyKey: `${n}` }));
@@ -104,7 +102,9 @@ Deno.test("session limits can change after a snapshot on every node, and change 
     for (const node of compacts ? service.nodes.values() : []) await service.wait(node.compact());
     for (const id of IDS) await service.close(id);
     for (const id of IDS) await service.start(id, fee(2), { sessions: { max: 100 } });
-    assertEquals([Object.keys((await service.state(1)).rows).length, service.alarmed], compacts ? [2, []] : [3, IDS]);
+    await service.settle();
+    assertEquals(service.stopped, compacts ? [] : IDS);
+    if (compacts) assertEquals(Object.keys((await service.state(1)).rows).length, 2);
   }
 });
 
@@ -121,62 +121,32 @@ const THIRD: Machine = {
   apply: (state, command) => [command === "upgrade" ? state : { ...state, count: (state.count ?? 0) + 1 }, null],
 };
 
-for (const waits of [false, true]) {
-  const outcome = waits
-    ? "is safe once every log begins after the switch"
-    : "after only a snapshot gives a new member another state";
+Deno.test("after a snapshot, a new member does not apply the old commands with a release that has dropped them", async () => {
+  await using service = await Service.started(SECOND);
+  await service.write(3);
+  await service.propose("upgrade");
+  await service.write(1, { gapMs: 200 });
+  for (const node of service.nodes.values()) await service.wait(node.compact());
+  for (const id of [...IDS, 4]) await service.start(id, THIRD);
+  right(await service.wait(service.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
+  await assertHealthy(service);
+});
 
-  Deno.test(`under startNode, dropping the old behavior ${outcome}`, async () => {
-    const options = { compaction: { keep: 8 } };
-    await using service = await Service.started(SECOND, options);
-    await service.write(3);
-    await service.propose("upgrade");
-    const switchedAt = service.node(1).status().applied;
-    await service.write(waits ? 8 : 1, { gapMs: 200 });
-    for (const node of service.nodes.values()) await service.wait(node.compact());
-    assertEquals(IDS.map((id) => service.node(id).status().first > switchedAt), [waits, waits, waits]);
-    for (const id of [...IDS, 4]) await service.start(id, THIRD, options);
-    right(await service.wait(service.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
-    await service.settle();
-    assertEquals((await service.state(4)).count === (await service.state(1)).count, waits);
-    assertEquals(service.alarmed, waits ? [] : [1, 2, 3, 4]);
-  });
-
-  Deno.test(`under startHost, dropping the old behavior ${outcome}`, async () => {
-    const clock = new raft.SimulatedClock();
-    const hosts = new Map<number, Awaited<ReturnType<typeof startHost<State, number | string, null>>>>();
-    const send = (to: number, message: unknown) => clock.after(1, () => hosts.get(to)?.receive(message));
-    const start = async (id: number, machine: Machine) => {
-      const random = raft.seededRandom(id);
-      const host = await startHost({
-        id,
-        voters: [1],
-        storage: memoryHostStorage(),
-        machine,
-        send,
-        clock,
-        random,
-        forward: true,
-      });
-      hosts.set(id, host);
-      return host;
-    };
-    const old = await start(1, SECOND);
-    for (const command of [1, 2, "upgrade"]) right(await clock.waitFor(old.propose(command)));
-    const switchedAt = old.node.applied;
-    for (let snapshots = 0; snapshots < (waits ? 2 : 1); snapshots++) {
-      right(await clock.waitFor(old.propose(3)));
-      right(await clock.waitFor(old.takeSnapshot()));
-    }
-    assertEquals(old.node.log.first > switchedAt, waits);
-    const added = await start(2, THIRD);
-    right(await clock.waitFor(old.changeMembers({ addLearners: [2] })));
-    await clock.advance(2_000);
-    const [first, second] = await clock.waitFor(Promise.all([old.read(), added.read()]));
-    assertEquals(right(first).count === right(second).count, waits);
-    await clock.waitFor(Promise.all([old.close(), added.close()]));
-  });
-}
+Deno.test("a sole node rebuilds its state from its log if its only snapshot is lost", async () => {
+  await using service = await Service.started(fee(2), {}, 1);
+  await service.write(3);
+  await service.wait(service.node(1).compact());
+  await service.settle();
+  const before = await service.state(1);
+  const first = await service.wait(service.node(1).watch({ after: 0 })[Symbol.asyncIterator]().next());
+  assertEquals(first.value.command, 1);
+  await service.close(1);
+  const disk = service.disk(1);
+  const [name] = disk.list(FOLDER).filter((name) => name.includes("snap"));
+  disk.open(`${FOLDER}/${name}`).write(new Uint8Array(8), 60);
+  await service.start(1, fee(2));
+  assertEquals(await service.state(1), before);
+});
 
 Deno.test("a retry with a random value from its key gets the first reply, and one with a new value is warned", async () => {
   const reservation = await fromManual("reservation");

@@ -1,5 +1,7 @@
 // A service of `stateMachineOf` on simulated time, whose nodes can be deployed, killed and restored.
 import { assert } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import process from "node:process";
 import * as raft from "../../../../../effects/mod.ts";
 import type { HostMachine } from "../../../../../effects/host/mod.ts";
 import { right } from "../../../../support/either.ts";
@@ -20,6 +22,8 @@ export type ServiceNode = raft.RaftNode<Command, null, null | undefined, State>;
 export type Options = Partial<Parameters<typeof raft.startNode<Command, null, null | undefined, State>>[0]> & {
   /** The release of raftfold. Default: the current code. */
   readonly library?: typeof raft;
+  /** The value of RAFTFOLD_KEEP_STATE. */
+  readonly keep?: string;
 };
 
 /** Stores a row for each number. No reply shows the row, so only marks can notice a difference. */
@@ -35,6 +39,25 @@ export function storing(row: (n: number) => unknown): Machine {
 
 export const fee = (percent: number): Machine => storing((n) => ({ amount: n, fee: n * percent }));
 
+export const STATE_CODEC: raft.Codec<State> = {
+  encode: (state) => new TextEncoder().encode(JSON.stringify(state)),
+  decode: (bytes) => E.right(JSON.parse(new TextDecoder().decode(bytes))),
+};
+
+/** The values of RAFTFOLD_KEEP_STATE that an error prints. The last one keeps the state of its own node. */
+export function choicesIn(error: string): readonly string[] {
+  return [...error.matchAll(/RAFTFOLD_KEEP_STATE=(\S+)/g)].map(([, value]) => value);
+}
+
+/** Test files run side by side in one process, so this replaces `process.env` instead of changing the environment. */
+function withVariable(value: string | undefined): Disposable {
+  const original = Object.getOwnPropertyDescriptor(process, "env")!;
+  if (value !== undefined) {
+    Object.defineProperty(process, "env", { value: { RAFTFOLD_KEEP_STATE: value }, configurable: true });
+  }
+  return { [Symbol.dispose]: () => void Object.defineProperty(process, "env", original) };
+}
+
 export interface LoggedError {
   readonly id: number;
   readonly message: string;
@@ -46,6 +69,8 @@ export class Service implements AsyncDisposable {
   readonly nodes = new Map<number, ServiceNode>();
   readonly disks = new Map<number, raft.MemoryDisk>();
   readonly errors: LoggedError[] = [];
+  /** The error of each node that has stopped by itself since its last start. */
+  readonly refusals = new Map<number, string>();
   readonly random: raft.Random;
   readonly network: raft.MemoryNetwork;
   readonly cluster: ReadonlyMap<number, string>;
@@ -87,8 +112,10 @@ export class Service implements AsyncDisposable {
   }
 
   /** Closes the node gracefully if it runs, and starts it with this code. */
-  async start(id: number, machine: Machine, { library = raft, ...options }: Options = {}): Promise<ServiceNode> {
+  async start(id: number, machine: Machine, { keep, library = raft, ...options }: Options = {}): Promise<ServiceNode> {
     await this.close(id);
+    this.refusals.delete(id);
+    using _ = withVariable(keep);
     const node = await this.wait(library.startNode({
       id,
       cluster: this.cluster,
@@ -104,6 +131,7 @@ export class Service implements AsyncDisposable {
       ...options,
     }));
     this.nodes.set(id, node);
+    void node.stopped.then((reason) => reason.type === "StateMachineFailed" && this.refusals.set(id, reason.message));
     return node;
   }
 
@@ -141,7 +169,19 @@ export class Service implements AsyncDisposable {
     return right(await this.wait(this.node(id).read(null, { timeoutMs: 30_000 })));
   }
 
-  /** The running nodes that report `replicasDiffer`. */
+  /** Waits until the node has stopped by itself, and returns its error. */
+  async refusal(id: number): Promise<string> {
+    const reason = await this.wait(this.node(id).stopped);
+    assert(reason.type === "StateMachineFailed", reason.type);
+    return reason.message;
+  }
+
+  /** The nodes that have stopped by themselves. */
+  get stopped(): readonly number[] {
+    return [...this.refusals.keys()].sort();
+  }
+
+  /** The nodes that report `replicasDiffer`. */
   get alarmed(): readonly number[] {
     return [...this.nodes].filter(([, node]) => node.status().integrity?.problem === "replicasDiffer")
       .map(([id]) => id).sort();
@@ -150,7 +190,7 @@ export class Service implements AsyncDisposable {
   /** Every alarm that was logged, including one with which a node has stopped, but not a requested repair. */
   get alarms(): readonly LoggedError[] {
     return this.errors.filter(({ fields, message }) => /^Integrity problem/.test(String(fields.why ?? message)))
-      .filter(({ message }) => !message.includes("The operator has requested"));
+      .filter(({ message }) => !message.includes("needs repair from a peer"));
   }
 
   async repair(id: number, donor: number): Promise<void> {

@@ -1,31 +1,43 @@
 // Runs a service through a seeded series of everyday events, and optionally plants one mistake in it.
 //
-// Before it plants the mistake, a run fails if any node has raised an alarm, or if the nodes have different states.
+// Before it plants the mistake, a run fails if any node has raised an alarm or has stopped, or if the nodes have different states.
 import { assertEquals } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
 import { isDeepStrictEqual } from "node:util";
+import { type MarkKind } from "../../../../../core/marks/mark.ts";
 import * as raft from "../../../../../effects/mod.ts";
 import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/machine/adapter_hooks.ts";
 import { right } from "../../../../support/either.ts";
-import { type Machine, type Options, PERIOD_MS, Service } from "./service.ts";
+import { type Machine, type Options, PERIOD_MS, Service, type State, STATE_CODEC } from "./service.ts";
 
-export const MISTAKES = ["random number", "clock", "changed rule"] as const;
+export const MISTAKES = ["random number", "clock", "changed rule", "faulty decode"] as const;
 export type Mistake = typeof MISTAKES[number];
 
+/** How the machine's state is hashed. */
+export const STYLES = ["plain", "stateCodec", "digest"] as const;
+export type Style = typeof STYLES[number];
+
 export interface Outcome {
-  readonly alarms: readonly string[];
+  /** How many nodes the mistake has stopped. */
+  readonly stops: number;
   /** How often a node has hashed its state at an index that it had hashed before its restart. */
   readonly replayChecks: number;
   /** How often a node has hashed a sample at an index at which a peer has too. */
   readonly commonSamples: number;
   readonly events: readonly string[];
-  /** Set if the mistake has changed no acknowledged row and left the nodes equal, as when snapshots cover every command. */
-  readonly isHarmless: boolean;
+  /** Whether the nodes that still answer agree with each other. */
+  readonly isConsistent: boolean;
+  /** Whether they still have every row from before the mistake. */
+  readonly isIntact: boolean;
 }
 
 /** What varies between the releases of the service. None of it but `mistake` changes a logged command. */
 interface Code {
   appVersion: number;
   reordersKeys: boolean;
+  /** Changes the bytes of a `stateCodec`, and a digest. */
+  indent: number;
+  digestPrefix: string;
   /** The command on which `apply` throws after half of its changes. */
   throwsOn: string | null;
   knowsSwitch: boolean;
@@ -40,6 +52,8 @@ class Run {
   readonly code: Code = {
     appVersion: 1,
     reordersKeys: false,
+    indent: 0,
+    digestPrefix: "",
     throwsOn: null,
     knowsSwitch: false,
     skipEntries: [],
@@ -52,9 +66,9 @@ class Run {
   /** The nodes that have hashed their state, by kind and index. */
   readonly #hashed = new Map<string, Set<number>>();
 
-  constructor(seed: number) {
+  constructor(seed: number, readonly style: Style) {
     this.service = new Service({ seed });
-    this.#options = { strictReplay: seed % 2 === 0, compaction: this.pick([{}, { entries: 40, keep: 5 }]) };
+    this.#options = { compaction: this.pick([{}, { entries: 40, keep: 5 }]) };
   }
 
   pick<A>(items: readonly A[]): A {
@@ -62,9 +76,15 @@ class Run {
   }
 
   #machine(): Machine {
-    const { knowsSwitch, mistake, reordersKeys, throwsOn } = this.code;
+    const { indent, knowsSwitch, mistake, reordersKeys, throwsOn } = this.code;
     const { clock, random } = this.service;
+    const stateCodec: raft.Codec<State> = {
+      encode: (state) => new TextEncoder().encode(JSON.stringify(state, null, indent)),
+      decode: (data) =>
+        E.map((state: State) => mistake === "faulty decode" ? withoutFees(state) : state)(STATE_CODEC.decode(data)),
+    };
     return {
+      ...this.style !== "plain" && { stateCodec },
       initial: { rows: {} },
       apply(state, command) {
         if (command === "upgrade" && knowsSwitch) return [{ version: 2, count: 0, ...state }, null];
@@ -84,18 +104,31 @@ class Run {
   async start(id: number): Promise<void> {
     const library = this.libraries.get(id) ?? raft;
     const inner = library.stateMachineOf(this.#machine());
-    const hooks = adapterHooksOf(inner);
-    const hashState = (kind: "sample" | "whole", index: number) => {
-      const nodes = this.#hashed.get(`${kind} ${index}`) ?? new Set();
-      if (nodes.has(id)) this.counts.replayChecks++;
-      else if (kind === "sample" && nodes.size > 0) this.counts.commonSamples++;
-      this.#hashed.set(`${kind} ${index}`, nodes.add(id));
-      return hooks?.hashState?.(kind, index) ?? null;
+    const { digestPrefix } = this.code;
+    const digest = async () => {
+      this.#count(id, "digested", this.service.nodes.get(id)?.status().applied ?? -1);
+      return digestPrefix + canonical(await inner.query(null));
     };
-    const stateMachine = { ...inner, ...hooks && { [ADAPTER_HOOKS]: { ...hooks, hashState } } };
+    const hooks = library === raft ? adapterHooksOf(inner) : undefined;
+    const marking = hooks?.marking && {
+      ...hooks.marking,
+      hash: (kind: MarkKind, index: number) => (this.#count(id, kind, index), hooks.marking!.hash(kind, index)),
+    };
+    const stateMachine = {
+      ...inner,
+      ...hooks && { [ADAPTER_HOOKS]: { ...hooks, marking } },
+      ...this.style === "digest" && { digest },
+    };
     const { appVersion, skipEntries } = this.code;
     const skips = skipEntries.length > 0 && { skipEntries };
     await this.service.start(id, this.#machine(), { ...this.#options, ...skips, appVersion, library, stateMachine });
+  }
+
+  #count(id: number, kind: MarkKind, index: number): void {
+    const nodes = this.#hashed.get(`${kind} ${index}`) ?? new Set();
+    if (nodes.has(id)) this.counts.replayChecks++;
+    else if (kind !== "full" && nodes.size > 0) this.counts.commonSamples++;
+    this.#hashed.set(`${kind} ${index}`, nodes.add(id));
   }
 
   async startAll(): Promise<void> {
@@ -111,7 +144,7 @@ class Run {
     }
   }
 
-  /** Stops writing after an alarm, because a strict node may have stopped. */
+  /** Stops writing after an alarm, because a node may have stopped. */
   async write(): Promise<void> {
     const { service } = this;
     const gapMs = this.pick([0, 100, PERIOD_MS / 3]);
@@ -133,6 +166,19 @@ class Run {
     for (const id of this.members) await service.close(id);
     return index;
   }
+}
+
+function withoutFees(state: State): State {
+  return {
+    ...state,
+    rows: Object.fromEntries(Object.entries(state.rows).map(([key, row]) => [key, { ...Object(row), fee: 0 }])),
+  };
+}
+
+function canonical(state: State): string {
+  const sorted = (value: unknown) =>
+    Object(value) === value ? Object.fromEntries(Object.entries(value!).sort()) : value;
+  return JSON.stringify(state, (_, value) => sorted(value));
 }
 
 const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
@@ -183,6 +229,14 @@ const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
     run.code.reordersKeys = !run.code.reordersKeys;
     await run.deploy();
   },
+  async "changed codec"(run) {
+    run.code.indent = 1 - run.code.indent;
+    await run.deploy();
+  },
+  async "changed digest"(run) {
+    Object.assign(run.code, { digestPrefix: `${run.events.length}`, appVersion: run.code.appVersion + 1 });
+    await run.deploy();
+  },
   async "the guide's release"(run) {
     Object.assign(run.code, { knowsSwitch: true, appVersion: run.code.appVersion + 1 });
     await run.deploy();
@@ -206,9 +260,9 @@ const EVENTS_PER_RUN = 5;
 /** With `previous`, the nodes begin on that release of raftfold, and are upgraded in the course of the run. */
 export async function simulateService(
   seed: number,
-  { mistake, previous }: { readonly mistake?: Mistake; readonly previous?: typeof raft } = {},
+  { mistake, previous, style }: { readonly mistake?: Mistake; readonly previous?: typeof raft; readonly style: Style },
 ): Promise<Outcome> {
-  const run = new Run(seed);
+  const run = new Run(seed, style);
   await using service = run.service;
   for (const id of previous === undefined ? [] : run.members) run.libraries.set(id, previous!);
   await run.startAll();
@@ -231,17 +285,17 @@ export async function simulateService(
     Object.assign(run.code, { mistake, appVersion: run.code.appVersion + run.pick([0, 1]) });
     if (run.pick([true, false])) await run.deploy();
     else await EVENTS["power failure"](run).then(() => run.write());
-    await service.settle();
+    await service.clock.advance(6 * PERIOD_MS);
   }
-  let isHarmless = service.alarms.length === 0;
-  for (const id of isHarmless ? run.members : []) {
-    const state = await stateAt(id);
-    isHarmless &&= isDeepStrictEqual(state, await stateAt(1)) &&
-      isDeepStrictEqual({ ...state.rows, ...rows }, state.rows);
+  const answers: State[] = [];
+  for (const id of run.members) {
+    const answer = await service.wait(service.node(id).read(null, { consistency: "stale" }));
+    if (E.isRight(answer)) answers.push(JSON.parse(JSON.stringify(answer.right)));
   }
   return {
-    isHarmless,
-    alarms: service.alarms.map(({ fields, message }) => String(fields.why ?? message)),
+    stops: service.stopped.length,
+    isConsistent: answers.every((state) => isDeepStrictEqual(state, answers[0])),
+    isIntact: answers.every((state) => isDeepStrictEqual({ ...state.rows, ...rows }, state.rows)),
     ...run.counts,
     events: run.events,
   };

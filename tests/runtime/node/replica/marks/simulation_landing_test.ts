@@ -1,53 +1,56 @@
-// Marks in seeded simulations: healthy services raise no alarm, and each planted mistake raises one.
-import { assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
+// Marks in seeded simulations: healthy services never stop, and no planted mistake is served.
+import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { type Random, stateMachineOf } from "../../../../../effects/mod.ts";
-import { SUPPORTED_VERSION } from "../../../../../effects/runtime/node/state/cluster_record.ts";
 import type { MachineContext } from "../../../../../effects/testing/sim/app.ts";
 import { simulate, SimulationFailure } from "../../../../../effects/testing/sim/simulate.ts";
 import { loadRelease } from "../../../../compat/features/release.ts";
+import { RELEASES } from "../../../../compat/releases.ts";
 import { tempDirectory } from "../../../../support/directory.ts";
 import { times } from "../../../../support/times.ts";
-import { fee, IDS, type Machine, Service, storing } from "./service.ts";
-import { EVENT_NAMES, type Mistake, MISTAKES, simulateService } from "./simulation.ts";
+import { fee, IDS, Service, storing } from "./service.ts";
+import { EVENT_NAMES, type Mistake, MISTAKES, simulateService, STYLES } from "./simulation.ts";
 
-/** The last release without marks. */
-const RELEASE_0_14 = "396d303d";
-
-Deno.test("everyday events raise no alarm, and a mistake after them does", async () => {
-  const seeds = times(10 * EVENT_NAMES.length, EVENT_NAMES.length);
-  let harmless = 0;
-  for (let seed = 0; seed < seeds; seed++) {
-    const { alarms, commonSamples, events, isHarmless, replayChecks } = await simulateService(seed, {
-      mistake: MISTAKES[seed % 3],
+Deno.test("everyday events stop no node, and a mistake after them is not served", async () => {
+  const caught = new Map(MISTAKES.map((mistake) => [mistake, 0]));
+  for (let seed = 0; seed < times(20 * EVENT_NAMES.length, EVENT_NAMES.length); seed++) {
+    const mistake = MISTAKES[(seed + (seed >> 4)) % MISTAKES.length];
+    const style = mistake === "faulty decode" ? STYLES[1 + seed % 2] : STYLES[seed % STYLES.length];
+    const { commonSamples, events, isConsistent, isIntact, replayChecks, stops } = await simulateService(seed, {
+      mistake,
+      style,
     });
     assertGreater(Math.min(commonSamples, replayChecks), 0, `the marks that seed ${seed} has compared`);
-    if (isHarmless) harmless++;
-    else assertGreater(alarms.length, 0, `the alarms of seed ${seed} after ${events}`);
+    assertEquals({ isConsistent, isIntact }, { isConsistent: true, isIntact: true }, `seed ${seed} after ${events}`);
+    caught.set(mistake, caught.get(mistake)! + Math.sign(stops));
   }
-  assertLess(harmless, seeds / 10);
+  for (const [mistake, count] of caught) assertGreater(count, 0, mistake);
 });
 
-Deno.test("beside 0.14.0", async (t) => {
-  const { raft: previous } = await loadRelease(RELEASE_0_14, Math.min(SUPPORTED_VERSION, 8), tempDirectory());
+Deno.test("an upgrade from 0.15.0 stops no node", async () => {
+  const { raft: previous } = await loadRelease(RELEASES["0.15.0"].commit, 8, tempDirectory());
+  for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 3); seed++) {
+    assertEquals((await simulateService(seed, { previous, style: STYLES[seed % STYLES.length] })).stops, 0);
+  }
+});
 
-  await t.step("an upgrade raises no alarm", async () => {
-    for (let seed = 0; seed < times(3 * EVENT_NAMES.length, 2); seed++) {
-      assertEquals((await simulateService(seed, { previous })).alarms, []);
-    }
-  });
-
-  await t.step("an old node still compares its replies with those of nodes that have marks", async () => {
-    await using service = new Service();
-    const replying = (id: number): Machine => ({ ...fee(2), apply: (state) => [state, (id === 3) as never] });
-    for (const id of IDS) await service.start(id, replying(id), id === 3 ? { library: previous } : {});
+Deno.test("a start checks the marks that 0.15.0 has stored", async () => {
+  const { raft: library } = await loadRelease(RELEASES["0.15.0"].commit, 8, tempDirectory());
+  for (const end of ["close", "kill"] as const) {
+    await using service = await Service.started(fee(2), { library }, 1);
     await service.write(3);
     await service.settle();
-    assertEquals(service.alarmed, IDS);
-  });
+    await service[end](1);
+    await service.start(1, fee(3));
+    await service.refusal(1);
+    await service.start(1, fee(2));
+    await service.write(1);
+  }
 });
 
 /** `simulate` sees no reply or answer that shows these mistakes. */
-function machineWith(mistake: Mistake | null): (context: MachineContext) => ReturnType<typeof stateMachineOf> {
+function machineWith(
+  mistake: Exclude<Mistake, "faulty decode"> | null,
+): (context: MachineContext) => ReturnType<typeof stateMachineOf> {
   let starts = 0;
   return ({ clock, random }) => {
     const start = ++starts;
@@ -65,12 +68,16 @@ const command = (random: Random): number => Math.floor(1_000 * random.next());
 
 Deno.test("simulate compares marks, and fails a machine only if its states differ", async () => {
   await simulate({ machine: machineWith(null), command }, { seeds: times(40, 2), seconds: 10, shrinkRuns: 0 });
-  for (const mistake of MISTAKES) {
+  for (const mistake of MISTAKES.filter((mistake) => mistake !== "faulty decode")) {
     const options = { seeds: [1], nodes: 3, seconds: 10, shrinkRuns: 0, faults: "crash" } as const;
     const failure = await assertRejects(
       () => simulate({ machine: machineWith(mistake), command }, options),
       SimulationFailure,
     );
-    assertMatch(failure.message, /another state than before|the state is (different|not the same)/, mistake);
+    assertMatch(
+      failure.message,
+      /another state than before|the state is (different|not the same)|the state differs/,
+      mistake,
+    );
   }
 });
