@@ -247,7 +247,8 @@ landingTest(
               cluster.sent.length = 0;
               assert(leader.receive({ ...request, term }), JSON.stringify(request));
               await cluster.clock.advance(50);
-              const answers: unknown = cluster.sent.filter(({ type }) => type.endsWith("BatchResponse"));
+              const answers: unknown = cluster.sent.filter(({ type }) => type.endsWith("BatchResponse"))
+                .map(({ keepsValues: _, storageIds: __, ...known }) => known); // that release drops these fields
               assertEquals(answers, [{ ...response, term, [field]: lastIndex + response[field]! }]);
             }
           }

@@ -38,6 +38,8 @@ const MISTAKES: Record<string, readonly [Record<string, string>, string]> = {
     { 'database.exec("COMMIT");': "", 'exec("BEGIN")': 'exec(database.isTransaction ? "COMMIT; BEGIN" : "BEGIN")' },
     "The hard state differs",
   ],
+  "loses the marks": [stored("hardState", "marks: undefined"), "hardState.marks differs"],
+  "loses the ids of storages": [stored("hardState", "storageIds: null"), "hardState.storageIds differs"],
   "drops the tail in a compaction": [{ "deleteFrom.run(0);": "deleteFrom.run(0); entries = [];" }, "no entries"],
   "keeps the tail after a received snapshot": [
     { "deleteFrom.run(0);": "database.exec(`DELETE FROM entries WHERE position <= ${snapshot.index}`);" },
@@ -77,7 +79,7 @@ landingTest("checkStorage passes the example's storages, and one that stores Per
     write: (write) => storage.write(Persist.encode(right(Persist.decode(write))) as HostWrite),
   }));
   for (const open of [openFile, openSqlite]) assertEquals(await checkInDirectory(open), undefined);
-  assertEquals(await checkStorage(ofPersists, { seed: 2, sequences: times(500, 5) }), undefined);
+  assertEquals(await checkStorage(ofPersists, { seed: 2, sequences: times(500, 5), handwritten: true }), undefined);
 });
 
 landingTest("the example's SQLite storage flushes the drive's cache on macOS", () => {

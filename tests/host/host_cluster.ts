@@ -30,6 +30,7 @@ export interface Envelope {
   readonly term: number;
   readonly entries?: readonly unknown[];
   readonly storageIds?: string;
+  readonly keepsValues?: boolean;
 }
 
 export class HostCluster implements AsyncDisposable {
@@ -50,6 +51,8 @@ export class HostCluster implements AsyncDisposable {
   keep: (write: HostWrite, id: number) => HostWrite = (write) => write;
   /** Called when `receive` returns false. By default, that fails the test. */
   onRefused: (message: Envelope) => void = (message) => void this.#errors.push(message);
+  /** Called when anything but `DISK_ERROR` has stopped a host. By default, that fails the test. */
+  onStopped: (id: number, error: Error) => void = (_, error) => void this.#errors.push(error);
   readonly #disks = new Map<number, HostStorage>();
   readonly #errors: unknown[] = [];
 
@@ -110,7 +113,7 @@ export class HostCluster implements AsyncDisposable {
       ...this.optionsFor(id),
     });
     host.stopped.catch((error) => {
-      if (error.cause.cause !== DISK_ERROR) this.#errors.push(error);
+      if (error.cause.cause !== DISK_ERROR) this.onStopped(id, error);
       this.running.delete(id);
     });
     this.running.set(id, host);

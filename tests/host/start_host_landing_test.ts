@@ -17,11 +17,11 @@ landingTest("startHost passes the whole check of fuzzRaft, with restarts and sna
 });
 
 landingTest(
-  "all of /host has at most 80 kB, runs in each runtime without permissions, and does not stop silently",
+  "all of /host has at most 88 kB, runs in each runtime without permissions, and does not stop silently",
   async () => {
     const bundled = (...flags: string[]) =>
       bundle(new URL("../../effects/host/", import.meta.url), "mod.ts", "--platform=browser", ...flags);
-    assertLessOrEqual(gzipSync(await bundled("--minify")).length, 80_000);
+    assertLessOrEqual(gzipSync(await bundled("--minify")).length, 88_000);
     const code = await bundled(); // Node would quote the whole minified line before an error
     assertNotMatch(code, /"node:/);
     // Each import of fp-ts that bypasses core/fp_ts.ts costs a copy of the module when the bundle loads.

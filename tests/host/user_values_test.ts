@@ -132,7 +132,7 @@ Deno.test("startHost: overwriting the arguments and results of requests changes 
   overwrite(await cluster.until(Promise.all(results)));
   assertEquals(host.leader, leader);
   right(await cluster.until(host.takeSnapshot()));
-  await host.close();
+  await cluster.until(host.close());
   for (const { node } of [host, await cluster.start(1)]) {
     assertEquals([node.configuration.voters, node.configuration.learners], [[1, 2, 3], [4]]);
   }

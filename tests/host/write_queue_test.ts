@@ -18,7 +18,8 @@ Deno.test("merged writes fold to the same state, and release their messages in o
     const persists = operationsOf(drawActions(random, 40, seed % 3 > 0)).filter((one) => one !== "reopen")
       .map((persist, i): Persist => ({ ...persist, then: [{ type: "TimeoutNow", from: 1, to: 2, term: i }] }));
     const storage = memoryHostStorage();
-    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true, keepsValues: true }, {
+    const marks = { stored: "", current: () => "" };
+    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true, keepsValues: true }, marks, {
       term: 0,
       vote: O.none,
       commit: 0,

@@ -57,7 +57,9 @@ describe("the page of parts", { ignore: !isGranted("read") }, () => {
     const shell = /\/effects\/(kv|replay|testing|cli|runtime|base\/(disk|platform))\//;
     const loaded = loadedBy("effects/host/mod.ts");
     assert(loaded.some((file) => file.endsWith("/text_dialect.ts")), "/host shares the codecs of /log");
-    assertEquals(loaded.filter((file) => shell.test(file) || /from "node:|\bDeno\./.test(read(file))), []);
+    const found = loaded.filter((file) => shell.test(file) || /from "node:|\bDeno\./.test(read(file)));
+    // The guard asks whether it may read its variable, so that Deno does not prompt.
+    assertEquals(found.map((file) => file.split("/effects/").at(-1)), ["base/platform/permissions.ts"]);
   });
 
   it("says how much a program loads", () => {

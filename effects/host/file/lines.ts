@@ -50,16 +50,14 @@ export function encodeLine(write: HostWrite): Bytes {
 
 function withIdsLast(write: HostWrite): object {
   if (write.hardState?.storageIds === undefined) return write;
-  const { keepsValues, storageIds, ...hardState } = write.hardState;
-  return { ...write, hardState, storageIds, keepsValues };
+  const { keepsValues, marks, storageIds, ...hardState } = write.hardState;
+  return { ...write, hardState, storageIds, keepsValues, marks };
 }
 
-function withIdsInHardState({ keepsValues, storageIds, ...write }: Readonly<Record<string, unknown>>): object {
+function withIdsInHardState({ keepsValues, marks, storageIds, ...write }: Readonly<Record<string, unknown>>): object {
   if (storageIds === undefined) return write;
-  return {
-    ...write,
-    hardState: { ...Object(write.hardState), storageIds, ...keepsValues !== undefined && { keepsValues } },
-  };
+  const later = { ...keepsValues !== undefined && { keepsValues }, ...marks !== undefined && { marks } };
+  return { ...write, hardState: { ...Object(write.hardState), storageIds, ...later } };
 }
 
 /** The length of the byte order mark that an editor has put before a line, or 0. */

@@ -24,6 +24,11 @@ export interface StartHostOptions<State = undefined, Command = never, Reply = ne
   readonly send: (to: NodeId, message: unknown) => unknown;
   /** The state machine, which must be the same on all nodes. Default: none, so the host only elects a leader. */
   readonly machine?: HostMachine<State, Command, Reply>;
+  /**
+   * Whether the host stops if its state differs from what it had before a restart, or from what the other members have. With
+   * false, it deletes the hashes of its state, and takes none. Default: true.
+   */
+  readonly strictReplay?: boolean;
   /** Called whenever the host's `leader` changes, also when the host stops. If it throws, the host stops. */
   readonly onLeaderChange?: (leader: Option<HostLeader>) => unknown;
   /**
@@ -92,6 +97,7 @@ export interface HostFailure {
     | "Replaced"
     | "Unknown"
     | "Unconfirmed"
+    | "Suspended"
     | "Timeout"
     | "Aborted"
     | "Stopped";

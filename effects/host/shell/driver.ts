@@ -11,10 +11,11 @@ import type { Node } from "../../../core/node.ts";
 import type { Appended, Effect, Outbox, ReadReady, Rejected } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
-import { ownerOf } from "../storage/storage.ts";
+import { type HostFields, ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
 import { CatchUp } from "./catch_up.ts";
 import type { Copies } from "./copies.ts";
+import { HostGuard } from "./guard/host_guard.ts";
 import type { Identities, Identity } from "./identities.ts";
 import type { Network } from "./network.ts";
 import type { Replica } from "../../machine/replica.ts";
@@ -36,6 +37,7 @@ interface DriverParts {
   readonly network: Network;
   readonly replica: Replica;
   readonly settings: Settings;
+  readonly stored: HostFields;
   readonly warn: Warn;
 }
 
@@ -48,6 +50,8 @@ export class Driver {
   hasNewState: boolean;
   readonly copies: Copies;
   readonly format: ValueFormat;
+  /** Null without a machine, or with `strictReplay: false`. */
+  readonly guard: HostGuard | null;
   readonly replica: Replica;
   readonly stalls: Stalls;
   readonly writes: WriteQueue;
@@ -67,7 +71,7 @@ export class Driver {
   #wasMember: boolean;
   #pace: ElectionPace = NORMAL_PACE;
 
-  constructor(node: Node, { copies, identities, network, replica, settings, warn }: DriverParts) {
+  constructor(node: Node, { copies, identities, network, replica, settings, stored, warn }: DriverParts) {
     this.node = node;
     this.copies = copies;
     this.format = new ValueFormat(node, replica, identities, warn);
@@ -79,17 +83,31 @@ export class Driver {
     this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
     this.#catchUp = new CatchUp(network.parts);
     this.stalls = new Stalls(settings, network, warn);
+    this.guard = HostGuard.start(node, stored.marks, {
+      network,
+      replica,
+      settings,
+      warn,
+      replaceLog: this.#replaceLog,
+    });
     this.writes = new WriteQueue(
       settings.storage,
       ownerOf(node.id, settings.voters),
       identities,
+      { stored: stored.marks ?? "", current: () => this.guard?.text ?? "" },
       node,
       snapshotIndex(node),
     );
     this.applied = { ...node.log.snapshot, configuration: idsOf(node.configuration) };
     // The machine is in memory, so each start restores the snapshot, and the reducer repeats the later entries (rule 10).
-    if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data);
+    if (O.isSome(node.snapshot) && !this.guard?.isCopying) replica.restore(node.snapshot.value.data);
+    this.guard?.applied(this.applied);
     this.hasNewState = O.isSome(node.snapshot);
+  }
+
+  /** False while the guard doubts the state. */
+  get isServing(): boolean {
+    return this.guard?.isServing ?? true;
   }
 
   get leader(): O.Option<HostLeader> {
@@ -154,6 +172,7 @@ export class Driver {
     const [pace, paced] = paceTick(this.#pace, this.node, tick, () => this.writes.pending);
     this.#pace = pace;
     this.give(paced);
+    this.guard?.tick(this.node, this.applied);
     this.writes.storeChanges();
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);
@@ -169,6 +188,8 @@ export class Driver {
     this.#catchUp.review(this.node, this.#report);
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
+    if (this.guard?.endTurn(this.node, this.applied)) this.hasNewState = true;
+    if (!this.isServing) return;
     const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
     const data = isWanted ? this.format.save() : this.#saveIfDue();
     if (data !== null) this.#takeSnapshot(data);
@@ -200,7 +221,8 @@ export class Driver {
         this.#applyUntilPause();
         break;
       case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
-        this.replica.restore(effect.snapshot.data);
+        if (!this.guard?.isCopying) this.replica.restore(effect.snapshot.data);
+        this.guard?.restored();
         this.applied = machineOf(effect.snapshot);
         this.hasNewState = true;
         this.#snapshots.restored();
@@ -232,8 +254,9 @@ export class Driver {
     if (message.type === "Persisted" || message.to === this.node.id) return void this.#reports.push(message);
     if (!this.#identities.isOwnStored) return this.writes.sendAfterWrite(message);
     if (!this.#catchUp.shouldSend(this.node, message)) return;
+    if (message.type === "InstallSnapshot" && !this.isServing) return;
     this.stalls.sent(this.node, message);
-    this.#network.send(message);
+    this.#network.send(message, this.guard?.reportFor(message, this.node));
   }
 
   #applyUntilPause(): void {
@@ -247,7 +270,7 @@ export class Driver {
   #apply(entry: Entry): void {
     const [applied, change] = applyEntry(this.applied, entry);
     if (change !== null) this.#reports.push({ type: "ApplyConfChange", change });
-    const isCommand = change === null && entry.data.length > 0;
+    const isCommand = change === null && entry.data.length > 0 && !this.guard?.isCopying;
     this.results.set(entry.index, {
       entry,
       reply: isCommand ? this.copies.reply(this.replica.apply(entry)) : undefined,
@@ -255,6 +278,7 @@ export class Driver {
     this.applied = applied;
     this.hasNewState ||= isCommand;
     this.#snapshots.applied(entry);
+    this.guard?.applied(entry);
   }
 
   #saveIfDue(): Bytes | null {
@@ -263,8 +287,20 @@ export class Driver {
     return needsLog || this.format.postponesSnapshots ? null : this.#snapshots.saveIfDue(this.node, this.format);
   }
 
-  /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
   #takeSnapshot(data: Bytes): void {
+    const compact = this.#snapshots.taken(this.node, data.length, this.#catchUp.neededIndexes(this.node));
+    this.#storeSnapshot(data);
+    this.give(compact);
+  }
+
+  readonly #replaceLog = (): void => {
+    this.#storeSnapshot(this.format.save() ?? this.replica.save());
+    this.#snapshots.restored();
+    this.give({ type: "Compact", index: this.applied.index });
+  };
+
+  /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
+  #storeSnapshot(data: Bytes): void {
     if (data.length > MAX_SNAPSHOT_BYTES) {
       throw new RangeError(
         `A snapshot must have at most ${MAX_SNAPSHOT_BYTES} bytes, got ${data.length}. Use startNode for so large a state.`,
@@ -273,9 +309,7 @@ export class Driver {
     const snapshot: Snapshot = { ...this.applied, data };
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });
-    const compact = this.#snapshots.taken(this.node, snapshot.data.length, this.#catchUp.neededIndexes(this.node));
     this.give({ type: "SnapshotAvailable", ...snapshot });
-    this.give(compact);
   }
 }
 

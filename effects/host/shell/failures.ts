@@ -18,6 +18,9 @@ export const MESSAGES: Readonly<Record<HostFailure["type"], string>> = {
   Unknown: "This node has received a snapshot in place of the entry. Read the state to learn the outcome.",
   Unconfirmed: "The change is committed, but the new voters have not confirmed it. " +
     "Repeat the request at their leader, and keep the removed nodes running until it succeeds.",
+  Suspended:
+    "This node's state may be wrong, because the members differ, or because it still copies the chosen state. " +
+    "Read its warnings, and try another member.",
   Timeout: "The request has timed out. Check that this node is a member, that it can reach a majority of the voters, " +
     "and that its writes and theirs take much less than an election timeout.",
   Aborted: "The request's signal was aborted.",

@@ -16,7 +16,7 @@ import { peerMessageFor } from "../codecs.ts";
 import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";
 import type { Settings, Warn } from "./settings.ts";
-import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage } from "./shell_messages.ts";
+import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage, type StateMessage } from "./shell_messages.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
@@ -24,9 +24,20 @@ const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
 /** A host also answers ids that are not members, so the errors for them must not accumulate. */
 const MAX_ERRORS = 1_000;
 
+type WholeMessage = PeerMessage | BatchMessage | StateMessage;
+
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
-  | { readonly type: "Message"; readonly message: PeerMessage; readonly isOffer: boolean; readonly identity: Identity }
+  | {
+    readonly type: "Message";
+    readonly message: PeerMessage;
+    readonly isOffer: boolean;
+    readonly identity: Identity;
+    /** See guard/reports.ts. */
+    readonly marks: unknown;
+  }
+  /** A request for the state that an operator has chosen, or the response to one. */
+  | { readonly type: "State"; readonly message: StateMessage; readonly identity: Identity }
   /** A forwarded batch of requests, or the response to one. */
   | { readonly type: "Batch"; readonly message: BatchMessage; readonly identity: Identity }
   /** A part of a large message, or the response to one. The identity is in the whole message. */
@@ -36,7 +47,7 @@ export class Network {
   /** The last error of `send`, which may explain a timeout. */
   sendFailure?: { readonly cause: unknown };
   /** The last message that was refused, by the reducer or because of its sender. */
-  lastRefused?: PeerMessage | BatchMessage;
+  lastRefused?: WholeMessage;
   /** The last error of `send` for each peer, which may explain a stall. */
   readonly errors: Map<NodeId, unknown> = new Map();
   readonly parts: Parts;
@@ -58,9 +69,10 @@ export class Network {
   }
 
   /** Never throws. The network may lose any message (rule 3), so an error is only remembered. */
-  send(message: PeerMessage | BatchMessage): void {
+  send(message: WholeMessage, marks?: string): void {
     try {
       const json = this.#encode(message);
+      if (marks !== undefined) json.marks = marks;
       if (this.#mayNeedParts(message)) this.parts.send(message.to, JSON.stringify(json));
       else this.#transmit(message.to, json);
     } catch (error) {
@@ -69,16 +81,17 @@ export class Network {
   }
 
   /** Only messages with data can exceed the limit, and only they wait for a transfer (PART-2). */
-  #mayNeedParts(message: PeerMessage | BatchMessage): boolean {
+  #mayNeedParts(message: WholeMessage): boolean {
     const { maxMessageBytes } = this.#settings;
     if (maxMessageBytes === Infinity) return false;
-    if (message.type !== "Append" && message.type !== "ProposeBatch") return message.type === "InstallSnapshot";
+    if (message.type === "InstallSnapshot" || message.type === "StateResponse") return true;
+    if (message.type !== "Append" && message.type !== "ProposeBatch") return false;
     const payloads = message.type === "Append" ? message.entries.map(({ data }) => data) : message.commands;
     return this.parts.hasTransfer(message.to) || maxBytesOf(payloads) + MAX_IDENTITY_BYTES > maxMessageBytes;
   }
 
   /** The bytes of its JSON, for a warning. */
-  sizeOf(message: PeerMessage | BatchMessage): string {
+  sizeOf(message: WholeMessage): string {
     try {
       return `${utf8Length(JSON.stringify(this.#encode(message)))}`;
     } catch {
@@ -112,7 +125,12 @@ export class Network {
       const message = decoded.right;
       if (message.from === id) return this.#drop("Its sender has this node's id.");
       const identity = identityIn(Object(json));
-      if (!isShellMessage(message)) return { type: "Message", message, isOffer: OFFER.is(json), identity };
+      if (!isShellMessage(message)) {
+        return { type: "Message", message, isOffer: OFFER.is(json), identity, marks: Object(json).marks };
+      }
+      if (message.type === "StateRequest" || message.type === "StateResponse") {
+        return { type: "State", message, identity };
+      }
       if (message.type !== "Part" && message.type !== "PartResponse") return { type: "Batch", message, identity };
       return message.type === "Part" && !isValidPart(message) ? this.#drop(ALTERED_PART) : { type: "Part", message };
     } catch {
@@ -121,7 +139,7 @@ export class Network {
   }
 
   /** Whether the message is between the storages that both ends know. */
-  admits(message: PeerMessage | BatchMessage, identity: Identity): boolean {
+  admits(message: WholeMessage, identity: Identity): boolean {
     const isAdmitted = this.#identities.admits(this.#node(), message.from, identity);
     if (!isAdmitted) this.lastRefused = message;
     return isAdmitted;
@@ -153,7 +171,7 @@ export class Network {
     this.errors.set(to, cause);
   }
 
-  #encode(message: PeerMessage | BatchMessage): unknown {
+  #encode(message: WholeMessage): Record<string, unknown> {
     const isForShell = isShellMessage(message);
     const json = Object(isForShell ? SHELL_MESSAGE.encode(message) : this.#codec.encode(message));
     this.#identities.addTo(json, this.#node(), message.to);

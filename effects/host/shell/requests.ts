@@ -71,6 +71,8 @@ export interface Batch {
   /** The requests that still wait, in order. */
   readonly requests: Set<Request>;
   bytes: number;
+  /** Whether its requests fail while the node's state is in doubt. */
+  readonly needsState: boolean;
   /** Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. */
   phase: "open" | "closed" | "submitted" | "confirming";
   wait: Wait;
@@ -81,6 +83,8 @@ export interface Batch {
 /** What the requests need from their host. */
 interface RequestHost {
   leader(): O.Option<HostLeader>;
+  /** False while the guard doubts the state. */
+  isServing(): boolean;
   /** The last error of `send`. */
   sendFailure(): { readonly cause: unknown } | undefined;
   /** Whether proposals and reads wait only in case this removed node is added again. */
@@ -118,16 +122,17 @@ export class Requests {
   }
 
   /** Returns a function whose calls share one procedure, until that procedure closes its batch or the batch is full. */
-  submitter<A>(procedure: (batch: Batch) => Procedure<unknown>): Submit<A> {
+  submitter<A>(procedure: (batch: Batch) => Procedure<unknown>, { needsState = false } = {}): Submit<A> {
     let batch: Batch | undefined;
     return (options, encode, select) => {
-      const data = this.#validate(options, encode);
+      const data = this.#validate(needsState, options, encode);
       if (E.isLeft(data)) return Promise.resolve(this.#complete(data, "open"));
       if (batch === undefined || !this.#hasRoom(batch, data.right)) {
         batch = {
           ticket: this.newTicket(),
           requests: new Set(),
           bytes: 0,
+          needsState,
           phase: "open",
           wait: "next turn",
           onFinish: null,
@@ -203,8 +208,9 @@ export class Requests {
     batch.wait = wait;
   }
 
-  #validate(options?: HostRequestOptions, encode?: () => Bytes): Outcome<Bytes> {
+  #validate(needsState: boolean, options?: HostRequestOptions, encode?: () => Bytes): Outcome<Bytes> {
     if (this.#isStopped) return failure("Stopped");
+    if (needsState && !this.#host.isServing()) return failure("Suspended");
     try {
       if (options !== undefined) checkOptions(options);
       const data = encode?.() ?? NO_BYTES;
@@ -244,8 +250,11 @@ export class Requests {
 
   #wait<A>(batch: Batch, data: Bytes, select: Select | undefined, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
-      const finish = (outcome: Outcome<A>): void => {
+      const finish = (result: Outcome<A>): void => {
         if (!request.batch.requests.has(request)) return;
+        const outcome = batch.needsState && E.isRight(result) && !this.#host.isServing()
+          ? failure("Suspended")
+          : result;
         this.#leaveBatch(request);
         deadline.remove(request);
         this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);

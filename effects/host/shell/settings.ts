@@ -22,18 +22,21 @@ import { markShell } from "../../json/shell_marks.ts";
 import { MACHINE } from "../../machine/machine_option.ts";
 import type { StartHostOptions } from "./api.ts";
 
-type GivenOptions = Omit<StartHostOptions<unknown>, "machine">;
+/** Commands and replies pass through the log, where they have no type. */
+type GivenOptions = StartHostOptions<unknown, unknown, unknown>;
 
 /** Passes a warning to `onWarning`, and never throws. The text continues a sentence that begins with the node's name. */
 export type Warn = (text: string) => void;
 
-export interface Settings extends Required<Omit<GivenOptions, "snapshotEvery">> {
+export interface Settings extends Required<Omit<GivenOptions, "machine" | "snapshotEvery">> {
+  readonly machine?: GivenOptions["machine"];
   readonly snapshotEvery?: number;
   readonly raft: Options;
 }
 
 const DEFAULTS = {
   forward: false,
+  strictReplay: true,
   maxMessageBytes: Infinity,
   tickMs: 100,
   raft: {},
@@ -58,6 +61,7 @@ export const START_HOST_OPTIONS: OptionTable<StartHostOptions> = {
   )),
   send: required(FUNCTION),
   machine: MACHINE,
+  strictReplay: BOOLEAN,
   forward: BOOLEAN,
   maxMessageBytes: {
     name: `a number of at least ${MIN_MESSAGE_BYTES}`,

@@ -1,7 +1,7 @@
-// The JSON of the messages that shells exchange without Raft: those of core/host/forwarding and core/host/parts. Hosts of
-// different releases exchange them, so they are a format.
+// The JSON of the messages that shells exchange without Raft: those of core/host/forwarding, core/host/parts and
+// guard/state_copy.ts. Hosts of different releases exchange them, so they are a format.
 import * as t from "io-ts";
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import type { PartMessage } from "../../../core/host/parts/protocol.ts";
 import { HEADER } from "../../json/sendable.ts";
@@ -20,7 +20,23 @@ const commands: JsonCodec<readonly Bytes[]> = t.refinement(
   "one or more commands",
 );
 
-export type ShellMessage = BatchMessage | PartMessage;
+export interface StateRequest {
+  readonly type: "StateRequest";
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly term: number;
+}
+
+/** The sender's state after the entry `index`, as a snapshot holds it. */
+export interface StateResponse extends Omit<StateRequest, "type"> {
+  readonly type: "StateResponse";
+  readonly index: number;
+  readonly data: Bytes;
+}
+
+export type StateMessage = StateRequest | StateResponse;
+
+export type ShellMessage = BatchMessage | PartMessage | StateMessage;
 
 const BATCH = { ...HEADER, sender, number: integer };
 const TRANSFER = { from: integer, to: integer, sender, number: integer };
@@ -35,6 +51,8 @@ const FIELDS: Readonly<Record<ShellMessage["type"], object>> = {
   ReadBatchResponse: { ...BATCH, index: integer },
   Part: { ...TRANSFER, length: integer, acknowledged: integer, offset: integer, text: required(t.string) },
   PartResponse: { ...TRANSFER, start: integer, end: integer },
+  StateRequest: HEADER,
+  StateResponse: { ...HEADER, index: integer, data: required(bytes) },
 };
 
 const TYPES: ReadonlySet<unknown> = new Set(Object.keys(FIELDS));

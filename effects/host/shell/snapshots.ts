@@ -26,7 +26,7 @@ export class Snapshots {
     this.#newWeight += weightOf(entry);
   }
 
-  /** A received snapshot has replaced the whole log. */
+  /** A snapshot has replaced the whole log. */
   restored(): void {
     this.#oldWeight = this.#newWeight = 0;
     this.#hasFailedEarly = false;

@@ -10,6 +10,7 @@
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).
+// - guard/ stops the host if its state differs from what it had before, or from what the other members have.
 // - forwarding/ carries proposals and reads to the leader, if the option `forward` is on.
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { E } from "../../../core/fp_ts.ts";
@@ -18,7 +19,6 @@ import type { Step } from "../../../core/step.ts";
 import { checkOwner, type HostStorage, lastHardState, ownerOf, recover } from "../storage/storage.ts";
 import { onStorageWarning } from "../storage/warnings.ts";
 import type { HostLeader, HostRequestOptions, RunningHost, StartHostOptions } from "./api.ts";
-import type { HostMachine } from "../../machine/machine_types.ts";
 import type { Select } from "./copies.ts";
 import { proposerOf } from "./early_commands.ts";
 import * as procedures from "./procedures.ts";
@@ -28,6 +28,8 @@ import { Turns } from "./turns.ts";
 
 /** Two hosts with one storage would overwrite each other's votes. */
 const STORAGES_IN_USE = new WeakSet<HostStorage>();
+
+const NEEDS_STATE = { needsState: true };
 
 /** Safari and QuickJS lack the symbol. Transpilers of `await using` then use the registered one. */
 const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
@@ -53,7 +55,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
  * assertEquals(await host.propose(5), E.right(5));
  * ```
  *
- * @throws If an option is invalid, or if the node cannot be recovered from the storage.
+ * @throws If an option is invalid, or if the node cannot be recovered from the storage with the state that it had.
  * @category Start here
  */
 export async function startHost<State = undefined, Command = never, Reply = never>(
@@ -69,10 +71,9 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     STORAGES_IN_USE.delete(storage);
   };
   try {
-    const settings = settingsOf(options);
+    const settings = settingsOf(options as StartHostOptions<unknown, unknown, unknown>);
     STORAGES_IN_USE.add(storage);
-    // Commands and replies pass through the log, where they have no type.
-    const machine = options.machine as HostMachine<unknown, unknown, unknown> | undefined;
+    const { machine } = settings;
     // An error of `onWarning` stops the host, so the warnings of the start wait until there is one.
     const earlyWarnings: string[] = [];
     let warn: Warn = (text) => earlyWarnings.push(text);
@@ -107,10 +108,16 @@ function recoverNode({ id, raft, voters }: Settings, stored: unknown): Step {
 
 function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknown, unknown> {
   const { driver, forwarding, requests } = turns;
-  const propose = requests.submitter((batch) => forwarding?.sender.propose(batch) ?? procedures.propose(driver, batch));
-  const read = requests.submitter((batch) => forwarding?.sender.read(batch) ?? procedures.read(driver, batch));
+  const propose = requests.submitter(
+    (batch) => forwarding?.sender.propose(batch) ?? procedures.propose(driver, batch),
+    NEEDS_STATE,
+  );
+  const read = requests.submitter(
+    (batch) => forwarding?.sender.read(batch) ?? procedures.read(driver, batch),
+    NEEDS_STATE,
+  );
   const waitForLeader = requests.submitter<HostLeader>(() => procedures.waitForLeader(driver));
-  const takeSnapshot = requests.submitter<number>((batch) => procedures.takeSnapshot(driver, batch));
+  const takeSnapshot = requests.submitter<number>((batch) => procedures.takeSnapshot(driver, batch), NEEDS_STATE);
   const close = (): Promise<void> => turns.close();
   return {
     id: settings.id,

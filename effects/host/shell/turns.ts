@@ -24,7 +24,7 @@ import type { Settings, Warn } from "./settings.ts";
 type Input =
   /** `tickMs` have passed. */
   | { readonly type: "Tick" }
-  /** A well-formed `Message`, `Batch` or `Part` has arrived from a peer. */
+  /** A well-formed `Message`, `Batch`, `State` or `Part` has arrived from a peer. */
   | Received
   /** A write is durable, and these messages have waited for it. */
   | { readonly type: "Written"; readonly messages: Persist["then"] }
@@ -64,9 +64,18 @@ export class Turns {
       resume: () => this.#accept({ type: "Resumed" }),
       warn: this.warn,
     });
-    this.driver = new Driver(node, { copies, identities, network: this.#network, replica, settings, warn: this.warn });
+    this.driver = new Driver(node, {
+      copies,
+      identities,
+      network: this.#network,
+      replica,
+      settings,
+      stored,
+      warn: this.warn,
+    });
     this.requests = new Requests(settings, {
       leader: () => this.leader,
+      isServing: () => this.driver.isServing,
       sendFailure: () => this.#network.sendFailure,
       isProbablyRemoved: () => this.forwarding?.sender.isProbablyRemoved ?? false,
       requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
@@ -78,7 +87,7 @@ export class Turns {
       : null;
     this.#cancelTick = this.#scheduleTick();
     this.#closed = new Promise<void>((resolve) => this.#beginClosing = resolve)
-      .then(() => this.driver.writes.close(this.warn).catch(this.#fail))
+      .then(() => this.#closeStorage().catch(this.#fail))
       .then(onClosed);
     this.stopped = this.#closed.then(() => {
       const [cause] = this.#errors;
@@ -107,6 +116,13 @@ export class Turns {
     this.requests.stop();
     this.#beginClosing();
     return this.#closed;
+  }
+
+  #closeStorage(): Promise<void> {
+    const { applied, guard, writes } = this.driver;
+    // After a failure, the machine may have applied only a part of a command.
+    if (this.#errors.length === 0) guard?.close(applied);
+    return writes.close(this.warn);
   }
 
   /**
@@ -150,6 +166,9 @@ export class Turns {
         return this.#handleMessage(input);
       case "Batch":
         return this.#handleBatch(input);
+      case "State":
+        if (!this.#network.admits(input.message, input.identity)) return;
+        return this.driver.guard?.receive(input.message, this.driver.node, this.driver.applied);
       case "Part":
         return this.#network.receivePart(input.message, (received) => this.#accept(received));
       case "Written":
@@ -167,13 +186,14 @@ export class Turns {
     if (limits !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limits.cluster}`));
   }
 
-  #handleMessage({ identity, isOffer, message }: Received & { readonly type: "Message" }): void {
+  #handleMessage({ identity, isOffer, marks, message }: Received & { readonly type: "Message" }): void {
     if (!this.#network.admits(message, identity)) return;
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
     if (isFromLeader(message)) this.forwarding?.sender.hear(message, isOffer);
     const [first] = this.driver.receive(message, identity);
     if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
+    else if (typeof marks === "string") this.driver.guard?.hear(marks, this.driver.node);
   }
 
   /** A host that has restarted without the option may still receive batches, and ignores them. */
@@ -203,7 +223,7 @@ export class Turns {
   }
 
   #reportState(): void {
-    if (!this.driver.hasNewState || !this.#isRunning) return;
+    if (!this.driver.hasNewState || !this.driver.isServing || !this.#isRunning) return;
     this.driver.hasNewState = false;
     this.#watchCallback(this.#settings.onStateChange(this.driver.replica.state));
   }

@@ -28,6 +28,7 @@ export class WriteQueue {
   readonly #storage: HostStorage;
   readonly #owner: string;
   readonly #identities: StoredIdentities;
+  readonly #marks: () => string;
   #waiting: Persist[] = [];
   #waitingBytes = 0;
   #inFlight: Promise<unknown> | null = null;
@@ -51,13 +52,15 @@ export class WriteQueue {
     storage: HostStorage,
     owner: string,
     identities: StoredIdentities,
+    marks: { readonly stored: string; readonly current: () => string },
     { commit, term, vote }: HardState,
     storedSnapshot: number,
   ) {
     this.#storage = storage;
     this.#owner = owner;
     this.#identities = identities;
-    this.#storedFields = this.#fields;
+    this.#marks = marks.current;
+    this.#storedFields = { ...this.#fields, marks: marks.stored };
     this.#hardState = this.#stored = { term, vote, commit };
     this.storedSnapshot = storedSnapshot;
   }
@@ -84,9 +87,9 @@ export class WriteQueue {
 
   /** A new commit index or field of the host normally waits for the next write. This requests one, so that an idle node stores it. */
   storeChanges(): void {
-    const [{ keepsValues, storageIds }, stored] = [this.#fields, this.#storedFields];
+    const [{ keepsValues, marks, storageIds }, stored] = [this.#fields, this.#storedFields];
     const isStored = this.#stored.commit === this.#hardState.commit && storageIds === stored.storageIds &&
-      keepsValues === stored.keepsValues;
+      keepsValues === stored.keepsValues && marks === stored.marks;
     if (!isStored) this.add(HARD_STATE_ONLY);
   }
 
@@ -131,7 +134,8 @@ export class WriteQueue {
   }
 
   get #fields(): HostFields {
-    return { owner: this.#owner, storageIds: this.#identities.text, keepsValues: this.#identities.keepsValues };
+    const { keepsValues, text: storageIds } = this.#identities;
+    return { owner: this.#owner, storageIds, keepsValues, marks: this.#marks() };
   }
 
   #takeWaiting(): Persist {

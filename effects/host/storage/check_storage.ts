@@ -20,13 +20,22 @@ import {
   type Operation,
   operationsOf,
 } from "./sequences.ts";
-import { encodeWrite, type HostFields, type HostStorage, type HostWrite, ownerOf, recover } from "./storage.ts";
+import {
+  encodeWrite,
+  type HostFields,
+  type HostStorage,
+  type HostWrite,
+  lastHardState,
+  ownerOf,
+  recover,
+} from "./storage.ts";
 
 const OPTIONS: OptionTable = {
   seed: { name: "an integer", is: Number.isSafeInteger },
   sequences: POSITIVE_INTEGER,
   timeoutMs: DURATION,
   large: BOOLEAN,
+  handwritten: BOOLEAN,
 };
 
 const ACTIONS_PER_SEQUENCE = 30;
@@ -41,6 +50,9 @@ const FIELDS: HostFields = {
   storageIds: formatIds(new Map(FIRST_VOTERS.map((id) => [id, String(id).padStart(12, "0")]))),
   keepsValues: true,
 };
+
+/** Without these fields, a host cannot notice a lost storage or a changed state. */
+const REQUIRED_FIELDS = ["storageIds", "marks"] as const;
 
 interface Failure {
   /** The operations up to the one that failed. */
@@ -72,7 +84,8 @@ class StorageTimeout extends Error {}
  * @param options `seed` selects the random sequences (default: 1), `sequences` is their number (default: 8), and
  * `timeoutMs` limits each call of the storage (default: 30,000). Two more sequences are each as long as all the random
  * ones together, so raise `sequences` to fill large segments or pages. `large` adds writes of 3 MB and a snapshot that
- * replaces 1,100 writes, as a host with default options makes them (default: false).
+ * replaces 1,100 writes, as a host with default options makes them (default: false). `handwritten` accepts a storage that
+ * keeps only `term`, `vote` and `commit` of the hard state, as your own shell around the reducer does (default: false).
  */
 export async function checkStorage(
   open: (name: string, options: { readonly isNew: boolean }) => HostStorage | Promise<HostStorage>,
@@ -81,14 +94,18 @@ export async function checkStorage(
     readonly sequences?: number;
     readonly timeoutMs?: number;
     readonly large?: boolean;
+    readonly handwritten?: boolean;
   } = {},
 ): Promise<void> {
   decodeOrThrow({ open }, { open: required({ name: "a function that opens a named storage", is: isFunction }) });
-  const { large = false, seed = 1, sequences = 8, timeoutMs = 30_000 } = decodeOrThrow(options, OPTIONS);
+  const { handwritten = false, large = false, seed = 1, sequences = 8, timeoutMs = 30_000 } = decodeOrThrow(
+    options,
+    OPTIONS,
+  );
 
   const attempt = (actions: readonly Action[]): Promise<Failure | null> => {
     const name = `check_${randomName(systemRandom)}`;
-    return perform(operationsOf(actions), (isNew) => open(name, { isNew }), timeoutMs);
+    return perform(operationsOf(actions), (isNew) => open(name, { isNew }), { handwritten, timeoutMs });
   };
   const random = seededRandom(seed);
   const drawn = Array.from({ length: sequences }, (_, i) => drawActions(random, ACTIONS_PER_SEQUENCE, i % 4 > 0));
@@ -105,11 +122,12 @@ export async function checkStorage(
 async function perform(
   operations: readonly Operation[],
   open: (isNew: boolean) => HostStorage | Promise<HostStorage>,
-  timeoutMs: number,
+  { handwritten, timeoutMs }: { readonly handwritten: boolean; readonly timeoutMs: number },
 ): Promise<Failure | null> {
   const done: Operation[] = [];
   let storage: HostStorage | undefined;
   let lastCall = "";
+  let count = 0;
   const call = <A>(name: string, work: () => A | Promise<A>): Promise<A> => {
     lastCall = name;
     return withTimeout(work, timeoutMs);
@@ -122,7 +140,8 @@ async function perform(
   const reopen = async (): Promise<string | null> => {
     await close();
     const opened = storage = await call("open", () => open(done.length === 0));
-    return findDifference(done.filter((one) => one !== "reopen"), await call("read", () => opened.read()));
+    const [writes, stored] = [done.filter((one) => one !== "reopen"), await call("read", () => opened.read())];
+    return findDifference(writes, stored) ?? (handwritten ? null : findLostField(writes.length, stored));
   };
 
   try {
@@ -132,7 +151,7 @@ async function perform(
       if (problem !== null) break;
       done.push(operation);
       if (operation === "reopen") problem = await reopen();
-      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, FIELDS)));
+      else await call<unknown>("write", () => storage?.write(encodeWrite(operation, fieldsOf(++count))));
     }
     await close();
     return problem === null ? null : { operations: done, problem };
@@ -215,6 +234,20 @@ function findDifference(writes: readonly Persist[], stored: unknown): string | n
   return contrast(`${name} differs.`, quote(select(expected)), quote(select(actual)));
 }
 
+/** The host's own fields in the write with this number. */
+function fieldsOf(count: number): HostFields {
+  return { ...FIELDS, marks: JSON.stringify([[count, 1, "full", "5e0c41b2", 0]]) };
+}
+
+function findLostField(count: number, stored: unknown): string | null {
+  const [expected, actual] = [fieldsOf(count), lastHardState(stored)];
+  const name = count === 0 ? undefined : REQUIRED_FIELDS.find((name) => actual[name] !== expected[name]);
+  if (name === undefined) return null;
+  const problem = `hardState.${name} differs. Store the whole hard state, for example as JSON. ` +
+    "For a storage that startHost never uses, pass { handwritten: true }.";
+  return contrast(problem, quote(expected[name]), quote(actual[name]));
+}
+
 /** A node without a hard state starts in term 0, so a new storage may also return that state. */
 function asOneWrite({ hardState: stored, log, snapshot }: Durable): HostWrite {
   const hardState = O.isSome(stored) ? stored : O.some({ term: 0, vote: O.none, commit: 0 });
@@ -250,7 +283,7 @@ function describeWrite({ entries, hardState, snapshot }: HostWrite): string {
   return [describeHardState(hardState), ...snapshots, describeEntries(entries)].join(", ");
 }
 
-/** A node does not need the other fields, which the storage of a handwritten host cannot keep. */
+/** `findLostField` compares the other fields. */
 function describeHardState(hardState: HostWrite["hardState"] | null): string {
   if (hardState === null) return "no hard state";
   const { commit, term, vote } = hardState;

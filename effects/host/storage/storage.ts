@@ -24,6 +24,8 @@ export interface HostWrite {
     readonly storageIds?: string;
     /** True once all members have run 0.16.0 or later, so that the default codec may write more than plain JSON. */
     readonly keepsValues?: boolean;
+    /** The latest hashes of the state. If `read` returns them, a start that computes another state is refused. */
+    readonly marks?: string;
   };
   /** Unless it is null, this write replaces everything that is stored, including all entries. */
   readonly snapshot: null | {

@@ -1,10 +1,12 @@
 // Runs the previous release of a machine beside the checked one, as the nodes of a cluster do during a deploy.
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
+import { isSameState } from "../../../core/marks/mark.ts";
 import { equalBytes } from "../../base/bytes.ts";
+import { hashAtOnce } from "../marks/state_marks.ts";
 import { capture } from "./capture.ts";
 import { Copy, type Given, isComparedAsStored, type Subject, subjectOf } from "./copy.ts";
-import { findDifference } from "./difference.ts";
+import { type Difference, findDifference } from "./difference.ts";
 import type { Fault } from "./find_fault.ts";
 import { compare, isOfReply, type Mismatch, REFERENCE_SETTING, restoredCopy } from "./runs.ts";
 
@@ -152,7 +154,27 @@ class Releases {
       const snapshot = next.replica.save();
       if (equalBytes(snapshot, oldSnapshot)) return null;
       const old = restoredCopy(this.#next, oldSnapshot);
-      return restoredCopy(this.#next, snapshot).differenceFrom({ seen: old.look(), snapshot: oldSnapshot });
+      const restored = restoredCopy(this.#next, snapshot);
+      return restored.differenceFrom({ seen: old.look(), snapshot: oldSnapshot }) ??
+        this.#findMissedMark(oldSnapshot, [restored, old]);
     });
+  }
+
+  /** A node stops unless it reproduces the previous release's mark, both by a replay and from that release's snapshot. */
+  #findMissedMark(oldSnapshot: Bytes, copies: readonly Copy[]): Difference | null {
+    const [oldCodec, codec] = [this.#previous.machine.stateCodec, this.#next.machine.stateCodec];
+    // A release that adds or removes the codec cannot check the old marks.
+    if ((oldCodec === undefined) !== (codec === undefined)) return null;
+    const kind = codec === undefined ? "full" : "decoded";
+    const { replica: old } = restoredCopy(this.#previous, oldSnapshot);
+    const mark = hashAtOnce(old, oldCodec, kind, 0);
+    for (const { replica } of copies) {
+      const hash = hashAtOnce(replica, codec, kind, 0);
+      if (mark === null || hash === null || isSameState(mark, hash)) continue;
+      const found = findDifference(capture(old.state).root, capture(replica.state).root);
+      const { path, ...values } = found ?? { path: "", keys: null, expected: `the hash ${mark}`, actual: hash };
+      return { ...values, path: `state${path}` };
+    }
+    return null;
   }
 }

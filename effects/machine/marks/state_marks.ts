@@ -33,6 +33,14 @@ export function* hashReplica(
   }
 }
 
+/** Like `hashReplica`, without pauses. */
+export function hashAtOnce(...of: Parameters<typeof hashReplica>): string | null {
+  const hashing = hashReplica(...of);
+  let step = hashing.next();
+  while (!step.done) step = hashing.next();
+  return step.value;
+}
+
 /** The decoded value lacks the caches that the codec leaves out, and that may differ between nodes. */
 function* hashEncoded(replica: Replica, stateCodec: StateCodec, index: number): Generator<void, string | null> {
   try {

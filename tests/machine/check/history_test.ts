@@ -101,10 +101,10 @@ const VERDICTS: Readonly<Record<string, readonly [Machine, options: object, verd
     { previous: replying(({ n }) => ({ isFree: n <= 4 })) },
     /^fails.*entry 108, .*reply\.isFree is true with the previous machine/,
   ],
-  "a change that view hides": [
+  "a change that view hides, but that would stop a node": [
     faultyAt(3, () => 0),
     { previous: numbers, view: (state: object) => Object.keys(state) },
-    /^passes$/,
+    /^fails.*entry 106, .*state\.k3 is 3 with the previous machine/,
   ],
   "a changed initial": [
     { ...numbers, initial: { limit: 1 } },

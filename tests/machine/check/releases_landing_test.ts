@@ -94,3 +94,21 @@ Deno.test("checkMachine says that it cannot read a recording of startNode, or it
     assertMatch(verdictOf(FIRST, { log }), /^fails.*cannot use this log: it is a log of startNode.*readHistory/);
   }
 });
+
+Deno.test("with previous, a codec may change the bytes or the decoded value, but not both", () => {
+  const release = (written: object, added: object): Machine => ({
+    initial: { total: 0, ...added },
+    apply: (state, n) => [{ ...state, total: state.total + n }, null],
+    stateCodec: {
+      encode: ({ total }) => new TextEncoder().encode(JSON.stringify({ total, ...written })),
+      decode: (data) => ({
+        _tag: "Right",
+        right: { total: JSON.parse(new TextDecoder().decode(data)).total, ...added },
+      }),
+    },
+  });
+  const options = { commands: [1, 2, 3], previous: release({}, {}) };
+  assertEquals(verdictOf(release({ seen: [] }, {}), options), "passes");
+  assertEquals(verdictOf(release({}, { seen: [] }), options), "passes");
+  assertMatch(verdictOf(release({ seen: [] }, { seen: [] }), options), /^fails.*state\.seen is missing/);
+});

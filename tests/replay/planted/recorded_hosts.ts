@@ -104,6 +104,7 @@ export class RecordedHosts {
         random: this.#random,
         machine: TEXT_MACHINE,
         onWarning() {},
+        strictReplay: false, // it would refuse a start before the log shows the planted cause
         ...this.#options.overrides?.(id, this),
       };
       const host = await startHost(options);

@@ -11,6 +11,30 @@ export function caughtBy(test: string, file = "start_host_test.ts"): Pick<Mutant
 
 export const HOST: readonly Mutant[] = [
   {
+    name: "host-skips-the-mark-of-its-snapshot",
+    description: "A start does not check the mark at its snapshot's own index.",
+    file: "effects/host/shell/driver.ts",
+    find: "this.guard?.applied(this.applied);",
+    replace: "",
+    ...caughtBy("guard: a faulty decode", "guard_test.ts"),
+  },
+  {
+    name: "host-relays-no-marks",
+    description: "A follower learns only its leader's marks, so it never sees a majority.",
+    file: "effects/host/shell/guard/reports.ts",
+    find: 'type === "Heartbeat" ? guard.reports.keys() : []',
+    replace: "[]",
+    ...caughtBy("guard: an outvoted", "guard_test.ts"),
+  },
+  {
+    name: "host-keeps-the-log-of-a-replaced-state",
+    description: "A host that has copied a state keeps the entries that gave the old one.",
+    file: "effects/host/shell/guard/host_guard.ts",
+    find: "if (isCopied || this.#isSnapshotDue)",
+    replace: "if (this.#isSnapshotDue)",
+    ...caughtBy("guard: a chosen replay", "guard_test.ts"),
+  },
+  {
     name: "host-ignores-late-votes",
     description: "A candidate with a fast disk never waits long enough for a voter with a slow one.",
     file: "core/election_pace.ts",
@@ -126,7 +150,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-restarts-without-its-snapshot",
     description: "A restart applies the log to the initial state instead of the snapshot.",
     file: "effects/host/shell/driver.ts",
-    find: "if (O.isSome(node.snapshot)) replica.restore(node.snapshot.value.data);",
+    find: "if (O.isSome(node.snapshot) && !this.guard?.isCopying) replica.restore(node.snapshot.value.data);",
     replace: "",
     ...caughtBy("startHost, rule 10:"),
   },
