@@ -59,6 +59,7 @@ import "../host/forwarding_model/model_test.ts";
 import "../host/forwarding_removal_test.ts";
 import "../host/forwarding_test.ts";
 import "../host/growth_test.ts";
+import "../host/guard_test.ts";
 import "../host/handwritten_test.ts";
 import "../host/log_guide_test.ts";
 import "../host/log_to_test_test.ts";
