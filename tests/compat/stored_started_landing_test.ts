@@ -7,7 +7,7 @@ import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
 import { openFileStorage } from "../../effects/host/file/mod.ts";
 import {
   type HostMachine,
-  type HostOptions,
+  type StartHostOptions,
   type HostStorage,
   type HostWrite,
   memoryHostStorage,
@@ -61,7 +61,7 @@ class Hosts implements AsyncDisposable {
 
   constructor(readonly machine: string, readonly open: (id: number) => HostStorage | Promise<HostStorage>) {}
 
-  async start(id: number, other: Partial<Pick<HostOptions, "id" | "voters" | "send">> = {}): Promise<Host> {
+  async start(id: number, other: Partial<Pick<StartHostOptions, "id" | "voters" | "send">> = {}): Promise<Host> {
     const storage = await this.open(id);
     const host: Host = await startHost({
       ...{ id, voters: FIRST_VOTERS, machine: MACHINES[this.machine], clock: this.#clock, random: seededRandom(id) },

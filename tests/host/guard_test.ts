@@ -1,5 +1,5 @@
 // A host never serves a state that it knows to be wrong.
-import { assert, assertEquals, assertFalse, assertGreater, assertLessOrEqual, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertLessOrEqual, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import { KEEP_STATE } from "../../effects/machine/marks/keep_state.ts";
@@ -30,7 +30,9 @@ Deno.test("guard: a changed rule stops the start, changes no data, and the old c
     await cluster.stop(1);
     const seen: string[] = [];
     const written = cluster.writes.filter(({ id }) => id === 1).length;
-    for (const _ of [1, 2]) assertFalse(await cluster.deploy(1, wrap(CHANGED), { onStateChange: (s) => seen.push(s) }));
+    for (const _ of [1, 2]) {
+      assertEquals(await cluster.deploy(1, wrap(CHANGED), { onStateChange: (s) => seen.push(s) }), false);
+    }
     assertMatch(cluster.stops.get(1)!, /node 1: replaying entries 1 to 2 gave another state.*checkMachine/);
     await cluster.clock.advance(1_000);
     assertEquals([seen, cluster.writes.filter(({ id }) => id === 1).length], [[], written]);
@@ -43,7 +45,7 @@ Deno.test("guard: a faulty decode is caught at the snapshot's own index", async 
   await using cluster = await new GuardCluster([1]).begin(encoded(OLD));
   await cluster.write();
   right(await cluster.until(cluster.host(1).takeSnapshot()));
-  assertFalse(await cluster.deploy(1, encoded(OLD, "1", (text) => text.slice(1))));
+  assertEquals(await cluster.deploy(1, encoded(OLD, "1", (text) => text.slice(1))), false);
   assertMatch(cluster.stops.get(1)!, /loading the snapshot at index 2/);
 });
 
@@ -56,7 +58,7 @@ Deno.test("guard: a busy host marks common indexes, so a kill does not hide a ch
   const marks = [1, 2, 3].map((id) => cluster.writes.findLast((one) => one.id === id)?.write.hardState.marks);
   assertEquals(new Set(marks).size, 1);
   cluster.crash(2);
-  assertFalse(await cluster.deploy(2, CHANGED));
+  assertEquals(await cluster.deploy(2, CHANGED), false);
 });
 
 Deno.test("guard: an idle host writes nothing, also at a restart and a close", async () => {
@@ -89,7 +91,7 @@ Deno.test("guard: an outvoted follower or leader stops, stays stopped, and can c
     await cluster.clock.advance(5_000);
     assertEquals([...cluster.stops.keys()], [wrong]);
     assertMatch(cluster.warnings.join(), /has found an integrity problem: at index 2/);
-    assertFalse(await cluster.deploy(wrong, CHANGED));
+    assertEquals(await cluster.deploy(wrong, CHANGED), false);
     await obey(cluster, cluster.stops.get(wrong), "start this node", [wrong], OLD);
     assertEquals(left(await cluster.host(wrong).read()).type, "Suspended");
     for (let i = 0; i < 50; i++) await cluster.write();
@@ -114,7 +116,7 @@ Deno.test("guard: without a majority, all refuse and then stop, and the chosen s
   }
   await cluster.clock.advance(20_000);
   assertEquals(cluster.running.size, 0);
-  assertFalse(await cluster.deploy(chosen.id, OLD));
+  assertEquals(await cluster.deploy(chosen.id, OLD), false);
   const error = cluster.stops.get(chosen.id);
   await obey(cluster, error, "restart all nodes", IDS.filter((id) => id !== chosen.id), OLD);
   await cluster.clock.advance(11_000);
@@ -132,7 +134,7 @@ Deno.test("guard: a chosen replay replaces the log, once, so new members get its
   await using cluster = await new GuardCluster(IDS).begin();
   await cluster.write();
   await cluster.clock.advance(200);
-  assertFalse(await cluster.deploy(71, CHANGED));
+  assertEquals(await cluster.deploy(71, CHANGED), false);
   const error = cluster.stops.get(71);
   await obey(cluster, error, "restart all nodes", IDS, CHANGED);
   await cluster.clock.advance(5_000);

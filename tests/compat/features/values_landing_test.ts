@@ -91,6 +91,7 @@ Deno.test("startHost beside 0.15.0", async () => {
   right(await call(hosts.get(right(await host.waitForLeader()).id)!.transferLeadership(1)));
   assertStringIncludes(left(await call(host.propose(MAP))).message, "JSON cannot hold");
 
+  await clock.advance(20_000); // the new hosts compare their marks, which the old one must ignore
   await hosts.get(OLD)?.close();
   for (const command of ["share", "share"]) {
     right(await call(host.propose(command)));
@@ -108,6 +109,7 @@ Deno.test("startHost beside 0.15.0", async () => {
   // A member that has never answered must not undo the switch, not even after a restart of all others.
   right(await call(host.changeMembers({ addLearners: [4] })));
   for (const id of IDS) right(await call((await start(current, id)).takeSnapshot()));
+  await clock.advance(20_000);
   const { length } = right(await call(hosts.get(OLD)!.read()));
   assertEquals([length, hosts.get(OLD)?.state.at(-1), warnings], [6, MAP, []]);
   for (const one of hosts.values()) await one.close();
