@@ -7,12 +7,12 @@ import { openSqlite } from "../../docs/examples/host/sqlite_storage.ts";
 import { openFileStorage } from "../../effects/host/file/mod.ts";
 import {
   type HostMachine,
-  type StartHostOptions,
   type HostStorage,
   type HostWrite,
   memoryHostStorage,
   type RunningHost,
   startHost,
+  type StartHostOptions,
 } from "../../effects/host/mod.ts";
 import { seededRandom, SimulatedClock } from "../../mod.ts";
 import { right } from "../support/either.ts";

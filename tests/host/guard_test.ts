@@ -57,6 +57,7 @@ Deno.test("guard: a busy host marks common indexes, so a kill does not hide a ch
   }
   const marks = [1, 2, 3].map((id) => cluster.writes.findLast((one) => one.id === id)?.write.hardState.marks);
   assertEquals(new Set(marks).size, 1);
+  assertLessOrEqual(new Set(cluster.writes.map(({ write }) => write.hardState.marks)).size, 6);
   cluster.crash(2);
   assertEquals(await cluster.deploy(2, CHANGED), false);
 });

@@ -33,7 +33,7 @@ Deno.test("both shells give the same replies and states, across restarts and sna
   const property = fc.asyncProperty(fc.constantFrom(...MACHINES), steps, async (machine, steps) => {
     const run = (name: typeof SHELLS[number]) =>
       inShell(name, machine, async ({ members, start }) => {
-        const seen: unknown[] = [];
+        const seen: unknown[] = [await members[1].read().then(structuredClone)]; // founding needs all founders
         for (const { commands, event, id } of steps) {
           const other = id % 3 + 1;
           if (event === "lag") await members[other].close();

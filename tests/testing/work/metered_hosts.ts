@@ -24,6 +24,7 @@ export const meteredHosts: Shell = ({ limit, size, stateBytes }, clock, random) 
       const host = await startHost({
         ...{ id, voters, clock, random, forward: true, snapshotEvery: limit },
         machine: counter(work, stateBytes),
+        strictReplay: false, // marks call the codec too, and tests/host/guard_test.ts bounds their number
         storage: {
           ...storage,
           write(write) {
