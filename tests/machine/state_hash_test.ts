@@ -148,3 +148,10 @@ Deno.test("the exact hash is the same after a restore, and ignores order, sharin
 Deno.test("the exact hash of the stored sample never changes", () => {
   assertEquals([hashValue(SAMPLE, "sample", 7), hashValue(SAMPLE, "whole", 7)], ["893d77e", "f776c04c"]);
 });
+
+Deno.test("an array whose indexes are times is hashed by its items", () => {
+  const hashOf = (index: number, item: string) => hashValue(Object.assign([], { [index]: item }), "whole", 1);
+  const time = 1_800_000_000;
+  assertEquals(hashOf(time, "a"), hashOf(time, "a"));
+  assertEquals(new Set([hashOf(time, "a"), hashOf(time, "b"), hashOf(time + 1, "a"), null]).size, 4);
+});

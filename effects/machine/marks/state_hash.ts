@@ -23,6 +23,8 @@ const MIN_CACHED_KEYS = 1_000;
 
 /** Shared objects can unfold to a tree of any size. Beyond this many objects, it is hashed as a graph. */
 const MAX_TREE_OBJECTS = 2 ** 25;
+/** A longer array has holes, as if its indexes are times. It is hashed by its keys, because visiting them all could take minutes. */
+const MAX_DENSE_LENGTH = 2 ** 27;
 /** The hash of an object in a graph covers what is within this many steps of it. */
 const GRAPH_ROUNDS = 4;
 
@@ -160,7 +162,10 @@ class Walk {
     if (!this.#isExact) checkDepth(depth);
     else if (budget === Infinity) this.#checkTree(value, depth);
     else if (depth >= MAX_DEPTH) return TAG.omitted;
-    if (Array.isArray(value)) return this.#hashArray(value, budget, depth + 1);
+    if (Array.isArray(value)) {
+      if (!this.#isExact || value.length <= MAX_DENSE_LENGTH) return this.#hashArray(value, budget, depth + 1);
+      return mix(mix(TAG.array, value.length), this.#hashObject(Object(value), budget, depth + 1));
+    }
     if (isPlain(value)) return this.#hashObject(value, budget, depth + 1);
     if (isInstance(value, Date)) return mix(TAG.date, hashNumber(value.getTime()));
     if (!this.#isExact) return TAG.other;
