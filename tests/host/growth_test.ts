@@ -73,6 +73,7 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
     leader: () => O.none,
     sendFailure: () => undefined,
     isProbablyRemoved: () => false,
+    isServing: () => true,
     requestTurn() {},
   });
   let [applied, resumptions] = [0, 0];
