@@ -23,7 +23,7 @@ landingTest(
       bundle(new URL("../../effects/host/", import.meta.url), "mod.ts", "--platform=browser", ...flags);
     assertLessOrEqual(gzipSync(await bundled("--minify")).length, 88_000);
     const code = await bundled(); // Node would quote the whole minified line before an error
-    assertNotMatch(code, /"node:/);
+    assertNotMatch(code, /(?<!getBuiltinModule\()"node:/); // that lookup is optional, and no import
     // Each import of fp-ts that bypasses core/fp_ts.ts costs a copy of the module when the bundle loads.
     assertEquals(code.match(/__toESM\(require_(Either|Option|function)\(/g)?.length, 3);
     const cwd = tempDirectory();
