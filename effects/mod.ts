@@ -99,6 +99,7 @@ export {
   type SystemRecord,
   type WatchHooks,
 } from "./machine/state_machine.ts";
+export { defineMachine, type VersionedMachine } from "./machine/versions/define_machine.ts";
 export { stateMachineOf } from "./machine/adapter/state_machine_of.ts";
 export { readHistory } from "./runtime/history/read_history.ts";
 export type { NodeHistory } from "./runtime/history/node_history.ts";

@@ -50,6 +50,8 @@ export interface Profile {
   readonly roster?: Roster;
   /** Set if the node exchanges marks. 0.15.0 announces `hasSamples` instead, for hashes of another kind. */
   readonly hasMarks?: boolean;
+  /** Only for a machine with versions. */
+  readonly machine?: MachineDeclaration;
 }
 
 /** What any future leader must know from an ephemeral member to choose the voters. */
@@ -127,4 +129,12 @@ export interface Remembered {
   readonly peers: ReadonlyMap<NodeId, KnownPeer>;
   /** The earliest first start of any member, in Unix milliseconds. Absent in data of older releases, which is older. */
   readonly foundedAt?: number;
+}
+
+/** What a node tells its peers about the versions of its machine. */
+export interface MachineDeclaration {
+  /** The oldest version that its own data needs. */
+  readonly oldestNeeded: number;
+  /** Whether it leads, and `migrate` has failed in its last trial. */
+  readonly hasFailed: boolean;
 }

@@ -1,6 +1,10 @@
 // What `stateMachineOf` offers a node besides the public `StateMachine`.
 import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
+import type { Switch } from "../../core/releases/rollout.ts";
+import { MachineMisuse } from "./machine_misuse.ts";
+import { describeMissingVersion } from "./versions/chain.ts";
+import type { Codec } from "./state_machine.ts";
 
 /** A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`. Wrappers must pass it on. */
 export const ADAPTER_HOOKS: unique symbol = Symbol.for("raftfold.adapterHooks");
@@ -17,10 +21,32 @@ export interface AdapterHooks {
   readonly copy: <A>(value: A) => A;
   /** Whether the encoding of this command depends on `hasOldMembers`. */
   readonly dependsOnFormat: (command: unknown) => boolean;
+  /** Only for a machine of `defineMachine`. */
+  readonly versions?: MachineVersions;
   /** Call once, before the node applies or encodes anything. */
   readonly attach: (node: RunningNodeHooks) => void;
   /** Call at each tick of `ms`. */
   readonly tick: (ms: number) => void;
+}
+
+/** The versions of a machine. A method throws if it needs a version that the program lacks. */
+export interface MachineVersions {
+  /** In ascending order. */
+  readonly all: readonly number[];
+  /** The version that applies the next command. It is 0 until the log has named one. */
+  readonly inForce: number;
+  /** Call with 0 before the first entry, and with the version of a snapshot before it is restored. */
+  reset(version: number): void;
+  /** Migrates the state. No query or command may overlap with this. */
+  switchTo(change: Switch & { readonly time: number }): Promise<void>;
+  /** Rejects if `migrate` fails on a copy of the state, or is not deterministic. Captures the state before it returns. */
+  trySwitch(to: number, time: number): Promise<void>;
+  /** The codec with which the version in force decodes commands. */
+  codec(): Codec<unknown>;
+  /** Whether only the newest version knows this command. */
+  isTooNew(command: unknown): boolean;
+  /** Lets a simulated node run the release in which `version` was the newest. */
+  pretendToBe(version: number): void;
 }
 
 /** What a running node offers its adapter. */
@@ -47,4 +73,11 @@ export function adapterHooksOf(machine: object): AdapterHooks | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns the versions of a machine whose data needs `version`. Throws if it is a machine without versions. */
+export function versionsFor(machine: object, version: number): MachineVersions {
+  const versions = adapterHooksOf(machine)?.versions;
+  if (versions === undefined) throw new MachineMisuse(describeMissingVersion(version, [0]));
+  return versions;
 }

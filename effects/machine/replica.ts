@@ -44,9 +44,11 @@ export type ReportValue = (problem: string) => void;
 /** The machine's `apply` has returned something other than a state and a reply. */
 export class InvalidResult extends TypeError {}
 
+/** With `given`, the replica begins with that very state, and never reads the machine's `initial`. */
 export function replicaOf<State>(
   machine: HostMachine<State, unknown, unknown>,
   report: ReportValue = () => {},
+  given?: readonly [state: State],
 ): MachineReplica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
   const stateCodec = logCodec("stateCodec", machine.stateCodec);
@@ -54,9 +56,11 @@ export function replicaOf<State>(
   const hasPlainVariant = plainStateCodec !== stateCodec;
   // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it. Old logs
   // began with a copy through JSON, in which `Array(3).fill({})` is three objects, and must replay to the same state.
-  const plainInitial = hasPlainVariant ? O.tryCatch(() => plainStateCodec.encode(machine.initial)) : O.none;
-  const initial = O.isSome(plainInitial) ? plainInitial.value : stateCodec.encode(machine.initial);
-  let state = orThrow("The initial state", stateCodec.decode(initial));
+  const plainInitial = hasPlainVariant && given === undefined
+    ? O.tryCatch(() => plainStateCodec.encode(machine.initial))
+    : O.none;
+  const initial = (): Bytes => O.isSome(plainInitial) ? plainInitial.value : stateCodec.encode(machine.initial);
+  let state = given === undefined ? orThrow("The initial state", stateCodec.decode(initial())) : given[0];
   // Only the user's own codec knows what it can hold.
   const watch = machine.stateCodec === undefined ? new StateWatch() : null;
   const reported = new Set<string>();

@@ -17,10 +17,12 @@ import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
 import { adapterHooksOf } from "../machine/adapter_hooks.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
+import { TOO_LATE } from "../machine/versions/chain.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { orThrow, reasonOf } from "../base/problem.ts";
 import { type Random, randomName } from "../base/random/random.ts";
+import { whyVersionsAreRefused } from "./node/releases/start_check.ts";
 import {
   type Found,
   type Identity,
@@ -137,7 +139,8 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const monitor = settings.monitor === undefined ? undefined : internal.monitor ?? await loadMonitor(settings);
   const logger = countingLogger(settings.logger ?? defaultLogger, settings.clock ?? systemClock);
   const monitored = { ...settings, ...monitor?.settings };
-  const complete = completeSettings({ ...monitored, logger, ...containObservers(monitored, logger) });
+  const appVersion = appVersionOf(settings);
+  const complete = completeSettings({ ...monitored, appVersion, logger, ...containObservers(monitored, logger) });
   const options = orThrow(pipe(
     checkSettings(complete),
     E.flatMap(() => E.tryCatch(readChoice, reasonOf)),
@@ -156,6 +159,16 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   if (failure === undefined) return node;
   await node.close({ transferLeadership: false });
   throw failure;
+}
+
+/** The version of a machine of `defineMachine` is the node's `appVersion`. */
+function appVersionOf(
+  { appVersion, stateMachine }: { readonly appVersion?: number; readonly stateMachine: object },
+): number | undefined {
+  const version = adapterHooksOf(stateMachine)?.versions?.all.at(-1);
+  if (version === undefined || version === (appVersion ?? version)) return appVersion ?? version;
+  const message = `Cannot start: the machine's version ${version} is the node's \`appVersion\`. Remove that option.`;
+  throw new StartFailure({ type: "Settings", message });
 }
 
 /** A program with its own clock may await its start before it advances that clock, so it must not wait. */
@@ -239,11 +252,16 @@ function startOn<Command, Reply, Query, Answer>(
       ({ identity }) => TE.fromEither(E.tryCatch(() => reportOpened(config, storage, identity), asStartFailure)),
     ),
     TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
-    TE.bindW("applied", ({ identity }) => {
+    TE.bindW("applied", ({ identity, metadata }) => {
       const voters = [...identity.members.keys()];
       system.setMembers({ ...NO_MEMBERS, voters }, { addresses: identity.members });
       return pipe(
         () => recoverMachine(settings.stateMachine, system, storage, settings),
+        TE.tapEither((applied) => {
+          const data = { found: storage.found, applied, record: system.cluster, appVersion: metadata.appVersion };
+          const refusal = whyVersionsAreRefused(settings.stateMachine, data);
+          return refusal === null ? E.right(null) : E.left(`Cannot start. ${refusal}`);
+        }),
         TE.mapLeft((message) => new StartFailure({ type: "StateMachine", message })),
       );
     }),
@@ -290,10 +308,12 @@ function checkVersions(
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
-  const mayUndo = stored.version <= SUPPORTED_VERSION && adapterHooksOf(stateMachine) !== undefined;
-  const undo =
-    ` To undo a release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
-  const message = `Cannot start: the data directory requires ${problem}. Upgrade the node.${mayUndo ? undo : ""}`;
+  const hooks = stored.version <= SUPPORTED_VERSION ? adapterHooksOf(stateMachine) : undefined;
+  const advice = hooks === undefined
+    ? "Upgrade the node."
+    : `If that is a version of \`defineMachine\`, the ${TOO_LATE}: start ` +
+      `the release that has it. To undo any other release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
+  const message = `Cannot start: the data directory requires ${problem}. ${advice}`;
   return E.left(new StartFailure({ type: "Identity", message }));
 }
 
@@ -409,6 +429,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
 ): Promise<Either<string, number>> {
   const { log, snapshot } = storage.found;
   const { durability } = machine;
+  adapterHooksOf(machine)?.versions?.reset(0);
   if (isStateOutdated(durability?.index ?? 0, storage.found)) return E.right(0); // The node starts it suspended.
   if (durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index) {
     system.restore(durability.records);

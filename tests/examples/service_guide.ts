@@ -7,21 +7,19 @@ import { filesIn } from "./lessons.ts";
 export function saveServiceGuide(edit = (server: string): string => server): string {
   const guide = filesIn("docs/guides/service.md");
   const server = guide["server.ts"];
-  const upgrade = codeBlocksOf("docs/guides/service.md", "Change the machine").at(-1)!;
+  const [counting] = codeBlocksOf("docs/reference/machines.md", "Releases under `startHost`");
   const [auction3, deliver] = codeBlocksOf("docs/reference/machines.md", "Expiry and notifications");
-  const [repairRoutes] = codeBlocksOf("docs/guides/troubleshooting.md", "Replicas differ");
   const [follow] = codeBlocksOf("docs/guides/clients.md", "Watches");
   const serverOf = (version: number, afterStart: string): string =>
     server.replace("./auction.ts", `./auction${version}.ts`)
-      .replace("stateMachine: ", `appVersion: ${version}, $&`)
       .replace("async function* ", `${afterStart}$&`);
   const files = {
     ...guide,
     "auction3.ts": auction3,
+    "counting.ts": counting,
     "follow.ts": follow,
     "server.ts": edit(server),
-    "repairing_server.ts": edit(server.replace("    default:", `${repairRoutes}$&`)),
-    "server2.ts": edit(serverOf(2, upgrade)),
+    "server2.ts": edit(serverOf(2, "")),
     "server3.ts": edit(serverOf(3, deliver).replace("import { auction,", "$& deliverSales,")),
   };
   const directory = tempDirectory();

@@ -49,18 +49,19 @@ landingTest(
 
     await succeed(cwd, "cp", "-r", "data/1", "copy");
     for (const output of await runTests(cwd, "release_test.ts", 0)) {
-      assertMatch(output, /2 passed|pass 2/);
+      assertMatch(output, /1 passed|pass 1/);
       assertEquals(output.match(/raftfold:.*/g), null); // a warning
     }
     for (const id of IDS) {
-      assertEquals((await get(id, 0)).bids, undefined);
+      assertEquals((await get(id, lot)).price, undefined);
       await stop(id);
       assertEquals(await post(id % 3 + 1, bidOn(lot, 10 + id)), "accepted");
       await start(id, "server2.ts");
     }
-    await waitFor("the switch", async () => (await get(1, 0)).bids === 0);
+    let opened = 0;
+    await waitFor("the switch", async () => (await get(1, await post(1, "/open?seconds=600", `open ${++opened}`))).price === 10);
     await post(1, bidOn(lot, 20));
-    for (const id of IDS) assertEquals((await get(id, 0)).bids, 1);
+    for (const id of IDS) assertEquals((await get(id, lot)).price, 20);
 
     await raftfold(`backup auction.backup --http localhost:${monitors[2]} --token-file secrets/token`);
     await Promise.all(IDS.map(stop));
@@ -75,67 +76,47 @@ landingTest(
     // The billing service fails at first, so the sale must be sent again.
     const sales: (readonly [string | null, number])[] = [];
     await using billing = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
-      sales.push([request.headers.get("idempotency-key"), (await request.json()).amount]);
+      sales.push([request.headers.get("idempotency-key"), (await request.json()).price]);
       return new Response(null, { status: sales.length === 1 ? 500 : 200 });
     });
     await Promise.all(
       IDS.map((id) => start(id, "server3.ts", { BILLING_URL: `http://127.0.0.1:${billing.addr.port}` })),
     );
-    assertEquals((await get(2, lot)).amount, 20);
+    assertEquals((await get(2, lot)).price, 20);
     let attempts = 0;
     const sold = await waitFor("a bid before the lot's end", async () => {
       const brief = await post(1, "/open?seconds=1", `brief ${++attempts}`);
-      return await post(1, bidOn(brief, 7)) === "accepted" && brief;
+      return await post(1, bidOn(brief, 17)) === "accepted" && brief;
     });
     await waitFor("the delivery", async () => sales.length >= 2 && (await get(3, 0)).unsent.length === 0);
-    assertEquals(sales.slice(0, 2), [[`lot-${sold}`, 7], [`lot-${sold}`, 7]]);
-    assertEquals(Object.keys((await get(3, 0)).lots), [`${lot}`]);
+    assertEquals(sales.slice(0, 2), [[`lot-${sold}`, 17], [`lot-${sold}`, 17]]);
+    assertEquals(sold in (await get(3, 0)).lots, false);
     await Promise.all(IDS.map(stop));
   },
 );
 
-landingTest("the service guide's mistake raises an alarm, fails its test, and is repaired", async () => {
-  const { clients, cwd, get, launch, logs, post, start, statusOf, stop } = await serviceCluster((server) =>
-    server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the wait for the alarm
+landingTest("the service guide's mistake stops the nodes, fails its test, and is repaired with the printed variable", async () => {
+  const { clients, cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
+    server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the waits
   );
   const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);
-  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct.replace("command.time +", "Date.now() +"));
-  await Promise.all(IDS.map((id) => start(id, "server.ts")));
-  let opened = 0;
-  const hasAlarm = (id: number): boolean => logs[id].some((line) => /Integrity problem.*readHistory/.test(line));
-  // The nodes may apply one command in the same millisecond, but not all of them.
-  const alarmed = await waitFor("the alarm", async () => {
-    await post(1, "/open?seconds=600", `open ${++opened}`);
-    return IDS.find(hasAlarm) ?? false;
-  });
-  await succeed(cwd, "cp", "-r", `data/${alarmed}`, "incident");
+  // The nodes may apply a command in the same millisecond, but not at the same moment of their own lives.
+  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct.replace("command.time +", "Date.now() + performance.now() +"));
+  const servers = await Promise.all(IDS.map((id) => launch(id, "server.ts")));
+  const lot = await retry(clients[0], "/open?seconds=600", { method: "POST", headers: { "idempotency-key": "open" } });
+  for (const server of servers) assertEquals((await server.exited).code, 1);
+  await succeed(cwd, "cp", "-r", "data/1", "incident");
   for (const output of await runTests(cwd, "incident_test.ts", 1)) {
     assertMatch(output, /fails at entry \d+, \{type: "open".*\.endsAt is .*apply reads the clock with Date\.now/s);
   }
-
-  await stop(1);
-  assertEquals((await (await launch(1, "server.ts")).exited).code, 1); // `strictReplay`
-  assert(hasAlarm(1), logs[1].join("\n"));
-
   Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
   await runTests(cwd, "incident_test.ts", 0);
-  // The repair takes six more restarts.
-  if (!runsReleaseTests) return void await Promise.all([2, 3].map(stop));
-  for (const id of IDS) {
-    if (id > 1) await stop(id);
-    await start(id, "repairing_server.ts", { STRICT_REPLAY: "off" });
-  }
-  await post(1, "/compact");
-  for (const id of [2, 3]) {
-    await retry(clients[id - 1], "/repair?from=1", { method: "POST" });
-    await waitFor(`the repair of node ${id}`, async () => {
-      const status = JSON.parse(await statusOf(id));
-      return status.id === id && status.integrity?.problem !== "stateCorrupt";
-    });
-  }
-  for (const id of IDS) await stop(id).then(() => start(id, "server.ts"));
-  const lot = await post(1, "/open?seconds=600", "open 1");
-  for (const id of IDS) assertEquals([await get(id, lot), hasAlarm(id)], [await get(1, lot), false]);
+
+  assertEquals((await (await launch(1, "server.ts")).exited).code, 1);
+  const [, value] = /restart all nodes with RAFTFOLD_KEEP_STATE=(\S+)/.exec(logs[1].join("\n")) ?? [];
+  await Promise.all(IDS.map((id) => start(id, "server.ts", { RAFTFOLD_KEEP_STATE: value })));
+  assertEquals(await post(1, "/open?seconds=600", "open"), lot);
+  for (const id of IDS) assertEquals(await get(id, lot), await get(1, lot));
   await Promise.all(IDS.map(stop));
 });
 

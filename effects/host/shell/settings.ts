@@ -20,6 +20,7 @@ import {
 import { systemRandom } from "../../base/random/random.ts";
 import { markShell } from "../../json/shell_marks.ts";
 import { MACHINE } from "../../machine/machine_option.ts";
+import { hasVersion } from "../../machine/versions/chain.ts";
 import type { StartHostOptions } from "./api.ts";
 
 /** Commands and replies pass through the log, where they have no type. */
@@ -60,7 +61,10 @@ export const START_HOST_OPTIONS: OptionTable<StartHostOptions> = {
     "write",
   )),
   send: required(FUNCTION),
-  machine: MACHINE,
+  machine: {
+    name: `${MACHINE.name}, and not a machine of defineMachine, which needs startNode`,
+    is: (machine) => MACHINE.is(machine) && !hasVersion(Object(machine)),
+  },
   strictReplay: BOOLEAN,
   forward: BOOLEAN,
   maxMessageBytes: {

@@ -1,17 +1,18 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
-import { ADAPTER_HOOKS, type AdapterHooks, type RunningNodeHooks } from "../adapter_hooks.ts";
+import { ADAPTER_HOOKS, type AdapterHooks } from "../adapter_hooks.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { Codec, StateMachine } from "../state_machine.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
-import type { HostMachine } from "../machine_types.ts";
 import { logCodec } from "../machine_codecs.ts";
-import { InvalidResult, replicaOf } from "../replica.ts";
+import { InvalidResult } from "../replica.ts";
 import { requireMachine } from "../machine_option.ts";
 import { copyData } from "../values/copy.ts";
 import { commandCodec, optionalCodec, plainWhile, replyCodec } from "./node_codecs.ts";
-import { SlicedSnapshots } from "./snapshots.ts";
+import { StagedMachine } from "./staged_machine.ts";
+import { type AnyMachine, chainOf, hasVersion } from "../versions/chain.ts";
+import type { MarkKind } from "../../../core/marks/mark.ts";
 import { hashReplica } from "../marks/state_marks.ts";
 
 /**
@@ -57,41 +58,34 @@ export function stateMachineOf<
 } {
   requireMachine(machine);
   const { query, withTime } = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION });
-  let node: RunningNodeHooks | null = null;
-  const replica = replicaOf(machine as HostMachine<State, unknown, unknown>, (problem) => node?.report(problem));
-  const snapshots = new SlicedSnapshots(replica, machine.stateCodec !== undefined);
+  const chain = chainOf(machine as AnyMachine);
+  const staged = new StagedMachine(chain);
   let applied = -1;
   const snapshotMethods: Pick<StateMachine<unknown, unknown, unknown, unknown>, "snapshot" | "restore"> = {
-    snapshot: () => snapshots.take(node),
+    snapshot: () => staged.snapshot(),
     async restore(chunks) {
-      await snapshots.restore(chunks, node);
+      await staged.restore(chunks);
       applied = -1;
     },
   };
   const hooks: AdapterHooks = {
     copy: copyData,
     marking: {
-      state: machine.stateCodec === undefined ? "plain" : "encoded",
-      async hash(kind, index) {
-        const steps = hashReplica(replica, (machine as HostMachine<unknown, unknown, unknown>).stateCodec, kind, index);
-        const slice = node?.newSlice();
-        for (let step = steps.next();; step = steps.next()) {
-          if (step.done) return step.value;
-          if (slice?.isOver) await slice.pause();
-        }
-      },
+      state: chain.every((link) => link.machine.stateCodec === undefined) ? "plain" : "encoded",
+      hash: (kind, index) => hashStage(staged, kind, index),
     },
     snapshotMethods,
-    dependsOnFormat: replica.dependsOnFormat,
-    attach: (running) => void (node = running),
-    tick: replica.tick,
+    dependsOnFormat: (command) => staged.stage.replica.dependsOnFormat(command),
+    versions: hasVersion(machine) ? staged : undefined,
+    attach: (node) => void (staged.node = node),
+    tick: (ms) => staged.stage.replica.tick(ms),
   };
   const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
   return {
     ...{ [ADAPTER_HOOKS]: hooks }, // The spread keeps it out of the public type.
     codec: {
-      command: plainWhile(() => node?.hasOldMembers() ?? false, commandCodec(givenCodec)),
-      reply: plainWhile(() => node?.hasOldMembersInLog() ?? false, replyCodec<Reply>()),
+      command: plainWhile(() => staged.node?.hasOldMembers() ?? false, commandCodec(givenCodec)),
+      reply: plainWhile(() => staged.node?.hasOldMembersInLog() ?? false, replyCodec<Reply>()),
       query: optionalCodec("query"),
       // Without `query`, the answer is the state.
       answer: query === undefined
@@ -113,8 +107,10 @@ export function stateMachineOf<
         );
       }
       applied = index;
-      snapshots.finishReading();
-      const command = withTime === undefined ? commands[0] : withTime(commands[0] as Decoded, time);
+      staged.beforeCommand();
+      const { link, replica } = staged.stage;
+      const timed = (staged.isNewest ? undefined : link.machine.withTime) ?? withTime;
+      const command = timed === undefined ? commands[0] : timed(commands[0] as Decoded, time);
       try {
         const reply = replica.applyDecoded(command, index) as Reply;
         return [Object(reply) === reply ? replica.copy("reply", reply).copy : reply];
@@ -122,8 +118,24 @@ export function stateMachineOf<
         throw error instanceof InvalidResult ? new MachineMisuse(error.message) : error;
       }
     },
-    query: (asked) =>
-      (query === undefined ? replica.copyState() : replica.copy("answer", query(replica.state, asked))).copy as Answer,
+    query(asked, at) {
+      const own = staged.isNewest ? undefined : staged.stage.link.machine.query;
+      const replica = staged.isNewest || own !== undefined ? staged.stage.replica : staged.viewAt(at?.time ?? 0);
+      const ask = own ?? query;
+      return (ask === undefined ? replica.copyState() : replica.copy("answer", ask(replica.state as State, asked)))
+        .copy as Answer;
+    },
     ...snapshotMethods,
   };
+}
+
+async function hashStage(staged: StagedMachine, kind: MarkKind, index: number): Promise<string | null> {
+  if (staged.isUnborn) return null;
+  const { link, replica } = staged.stage;
+  const steps = hashReplica(replica, link.machine.stateCodec, kind, index);
+  const slice = staged.node?.newSlice();
+  for (let step = steps.next();; step = steps.next()) {
+    if (step.done) return step.value;
+    if (slice?.isOver) await slice.pause();
+  }
 }

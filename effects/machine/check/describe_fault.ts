@@ -29,8 +29,9 @@ const VIEW_ADVICE = "If this part of the state may differ, such as a cache, leav
 /** Most commands are shown whole, so that a reader can copy them into a test. */
 const MAX_COMMAND_CHARS = 300;
 
-export const RELEASE_ADVICE = "To add a field or change a rule, deploy code that knows both versions to all nodes, " +
-  "and then switch by a command: see docs/guides/service.md#change-the-machine.";
+export const RELEASE_ADVICE = "To add a field or change a rule, write a new version with defineMachine: see " +
+  "docs/guides/service.md#change-the-machine. Under startHost, deploy code that knows both versions to all nodes, and then " +
+  "switch by a command.";
 
 export function errorOf(given: Given, fault: Fault): Error {
   const { cause, what } = fault;

@@ -12,6 +12,8 @@ import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
 import type { NodeHistory } from "../../runtime/history/node_history.ts";
 import { reasonOf } from "../../base/problem.ts";
+import { chainOf, hasVersion } from "../../machine/versions/chain.ts";
+import { type CheckResult, checkVersions } from "./check_versions.ts";
 import { committedHistories } from "./committed_histories.ts";
 
 /**
@@ -24,7 +26,8 @@ import { committedHistories } from "./committed_histories.ts";
  * whose replies and states must not change.
  *
  * For a machine of `stateMachineOf`, pass the `history` of a real node, which `readHistory` returns, and the node's
- * `withTime`. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
+ * `withTime`. A machine of `defineMachine` applies each command with the version that was in force, and tries each `migrate`
+ * on the real state. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
  *
  * ```ts
  * import { assertEquals, assertThrows } from "@std/assert";
@@ -79,7 +82,22 @@ export function checkMachine(
 ): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
   const machine = untyped as Given["machine"];
   requireMachine(machine);
-  const { commands, history: stored, log, previous, view, withTime } = checkOptions(options);
+  const checked = checkOptions(options);
+  if (!hasVersion(machine) || checked.log !== undefined) return checkOneVersion(machine, checked);
+  const { commands, history = { snapshot: null, commands: [] }, previous, view, withTime } = checked;
+  const deployed = previous === undefined ? [] : chainOf(previous);
+  return checkVersions(machine, history, ({ history, isNewest, link }) => {
+    if (history.commands.length === 0 && !(isNewest && commands !== undefined)) return null;
+    return checkOneVersion(link.machine, {
+      history,
+      previous: deployed.find(({ version }) => version === link.version)?.machine,
+      ...isNewest ? { commands, view, withTime } : { withTime: link.machine.withTime ?? withTime },
+    });
+  });
+}
+
+function checkOneVersion(machine: Given["machine"], options: Options): CheckResult {
+  const { commands, history: stored, log, previous, view, withTime } = options;
   const replica = startReplica(machine);
   const histories = log === undefined
     ? [historyOf(stored, encodeCommands(commands ?? [], replica, machine.commandCodec !== undefined))]

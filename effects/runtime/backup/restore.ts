@@ -127,7 +127,7 @@ export async function writeSnapshot(
     version: Math.max(system.cluster.version, FEATURE_VERSIONS.record),
     appVersion: system.cluster.appVersion,
   };
-  system.cluster = { ...EMPTY_RECORD, ...versions, lineage };
+  system.cluster = { ...EMPTY_RECORD, ...versions, lineage, machineVersion: system.cluster.machineVersion };
   system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
   try {

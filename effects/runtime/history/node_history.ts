@@ -15,6 +15,8 @@ export interface NodeHistory {
     readonly time: number;
     /** The state, as the machine's `stateCodec` has encoded it. */
     readonly data: Bytes;
+    /** The version of `defineMachine` that was in force. Absent for a machine without a version. */
+    readonly version?: number;
   } | null;
   /** The commands that the node gives to `apply`, so without retries. The last ones may not be committed. */
   readonly commands: readonly {
@@ -24,5 +26,14 @@ export interface NodeHistory {
     readonly time: number;
     /** The command, as the machine's `commandCodec` has encoded it. */
     readonly data: Bytes;
+    /** The version of `defineMachine` that was in force. Absent for a machine without a version. */
+    readonly version?: number;
+  }[];
+  /** The entries after the snapshot at which the version has changed, with the time that `migrate` got. Default: none. */
+  readonly switches?: readonly {
+    readonly index: number;
+    readonly time: number;
+    readonly from: number;
+    readonly to: number;
   }[];
 }

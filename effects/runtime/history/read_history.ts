@@ -12,6 +12,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { HISTORY_OPTIONS } from "../node/contract/option_table.ts";
+import { switchIn } from "../node/releases/switch_entries.ts";
 import { ApplyBatch } from "../node/replica/apply_batch.ts";
 import { readRecords, SystemState } from "../node/state/system_state.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";
@@ -234,20 +235,29 @@ function replay(
 ): { readonly history: NodeHistory; readonly damage: readonly string[] } {
   const system = new SystemState(sessions);
   if (start !== null) system.restore(start.records);
-  const snapshot = start && { index: start.index, time: system.time.now, data: start.data };
+  let version = system.cluster.machineVersion ?? 0;
+  const label = (): { readonly version?: number } => version === 0 ? {} : { version };
+  const snapshot = start && { index: start.index, time: system.time.now, data: start.data, ...label() };
+  const switches: NonNullable<NodeHistory["switches"]>[number][] = [];
+  const history = (): NodeHistory => ({ snapshot, commands, ...switches.length > 0 && { switches } });
   const commands: NodeHistory["commands"][number][] = [];
   // The entry on which `apply` has thrown usually lies beyond the stored commit index, so the whole log counts.
   for (let index = (start?.index ?? 0) + 1; index <= log.last.index; index++) {
     const entry = log.at(index);
+    const change = switchIn(entry);
+    if (change !== undefined && change.to > version) {
+      switches.push({ index, ...change });
+      version = change.to;
+    }
     if (isConfChange(entry)) continue;
     const batch = new ApplyBatch({ command: RAW, reply: RAW }, system, skipEntries);
     try {
       batch.add(entry);
     } catch (error) {
-      return { history: { snapshot, commands }, damage: [...damage, reasonOf(error)] };
+      return { history: history(), damage: [...damage, reasonOf(error)] };
     }
     batch.settle(batch.commands);
-    for (const data of batch.commands) commands.push({ index, time: batch.time, data });
+    for (const data of batch.commands) commands.push({ index, time: batch.time, data, ...label() });
   }
-  return { history: { snapshot, commands }, damage };
+  return { history: history(), damage };
 }

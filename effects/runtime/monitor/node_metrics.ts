@@ -60,6 +60,7 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
     ),
     ...diskGauges(status),
     ...jobGauges(status),
+    ...machineGauges(status),
     gauge(
       "raftfold_integrity_problem",
       "1 while the node has this problem with its data.",
@@ -115,6 +116,21 @@ function diskGauges({ disk, diskFull }: Status): readonly Metric[] {
       "raftfold_disk_full",
       "1 while a voter's disk makes this node reject growing writes.",
       known(diskFull ? 1 : 0),
+    ),
+  ];
+}
+
+function machineGauges({ machine, members }: Status): readonly Metric[] {
+  if (machine === undefined) return [];
+  return [
+    gauge("raftfold_machine_version", "The version of the machine that is in force.", [{ value: machine.version }]),
+    gauge("raftfold_machine_oldest_needed_version", "The oldest version that the data of any member needs.", [
+      { value: machine.oldestNeeded },
+    ]),
+    gauge(
+      "raftfold_machine_member_awaited",
+      "1 while the machine's next version waits for this member.",
+      members.map(({ id }) => ({ labels: { member: String(id) }, value: Number(machine.waitsFor.includes(id)) })),
     ),
   ];
 }

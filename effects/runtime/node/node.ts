@@ -47,6 +47,8 @@ import { describeStop, stopReason } from "./contract/failures.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
+import { Releases } from "./releases/releases.ts";
+import type { MachineSwitch } from "./state/cluster_record.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
@@ -132,6 +134,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly time: ClusterClock;
   readonly stamping: Stamping;
   readonly expiry: ExpiryBarrier;
+  /** Undefined unless the machine has versions. */
+  readonly releases: Releases | undefined;
   readonly clients: ClientDirectory;
   readonly requests: Requests;
   readonly #arrivals: Arrivals;
@@ -236,15 +240,37 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const stamping = this.stamping = new Stamping({ ...context, applier, time });
     const expiry = this.expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
 
+    const versions = this.#adapter?.versions;
+    const releases = this.releases = versions && new Releases({
+      ...context,
+      ...{ applier, cluster, compaction: this.compaction, probes, recordUpdates, snapshots, time, versions },
+    });
+
     // Client requests.
     const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
     const requests = this.requests = new Requests({ ...context, clients });
     const arrivals = this.#arrivals = new Arrivals(() => this.#arrivalAt(time.best()), tickMs);
-    const queue = this.writeQueue = new WriteQueue({ ...context, applier, arrivals, disk, machine, requests });
-    this.earlyCommands = new EarlyCommands({ ...context, cluster, machine, queue, requests });
+    const queue = this.writeQueue = new WriteQueue({
+      ...context,
+      applier,
+      arrivals,
+      disk,
+      machine,
+      releases,
+      requests,
+    });
+    this.earlyCommands = new EarlyCommands({
+      ...context,
+      cluster,
+      machine,
+      queue,
+      releases,
+      requests,
+      reads: () => this.reads,
+    });
     const writes = this.writes = new Writes({
       ...context,
-      ...{ cluster, disk, machine, persistence, probes, queue, requests, rpc, stamping },
+      ...{ cluster, disk, machine, persistence, probes, queue, releases, requests, rpc, stamping },
     });
     const lease = this.lease = new LeaseClock({ ...context, local: cluster.local });
     const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });
@@ -531,6 +557,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.compaction.appliedMore(bytes);
   }
 
+  switched(index: number, change: MachineSwitch): void {
+    this.releases?.switched(index, change);
+  }
+
   reconfigured(configuration: ConfigurationIds, index: number): void {
     const { events, system } = this.context;
     this.#marks?.reconfigured();
@@ -590,6 +620,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       }
       this.snapshots.room.tick();
       this.#adapter?.tick(this.settings.tickMs);
+      this.releases?.tick();
       this.#marks?.tick();
       this.integrity.tick();
 

@@ -44,6 +44,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       forming: running.forming.status,
       integrity: running.integrity.status,
       job: running.job.status(),
+      machine: running.releases?.status,
     }),
     ...running.disk.tightest && { [TIGHTEST_DISK]: running.disk.tightest, [DURABLE_BYTES]: running.disk.durableBytes },
     ...running.requests.hasLostMajority && { [HAS_LOST_MAJORITY]: true },

@@ -34,6 +34,7 @@ const NodeView = t.intersection([
     members: t.array(MemberView),
   }),
   t.partial({ clusterId: t.string, disk: Volume, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
+  t.partial({ machine: t.type({ version: t.number, oldestNeeded: t.number }) }),
 ]);
 
 export type MemberView = t.TypeOf<typeof MemberView>;

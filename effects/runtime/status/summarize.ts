@@ -291,10 +291,15 @@ function lastMove({ answers: { reports }, observer: { term } }: Facts): Sentence
 }
 
 /** Upgraded processes of `replicate` cannot write during a rollout, so a forgotten member must be easy to find. */
-function pendingRollout({ observer: { members } }: Facts): Sentences {
+function pendingRollout({ observer: { machine, members } }: Facts): Sentences {
   const newest = Math.max(...members.map(({ appVersion = 0 }) => appVersion));
   const behind = members.filter(({ appVersion = newest }) => appVersion < newest).map(({ id }) => id);
-  return behind.length === 0 ? [] : [`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`];
+  return [
+    ...machine === undefined ? [] : [
+      `Version ${machine.version} of the machine is in force, and the oldest one needed is ${machine.oldestNeeded}.`,
+    ],
+    ...behind.length === 0 ? [] : [`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`],
+  ];
 }
 
 function missingReports({ answers: { reports, unanswered }, members }: Facts): Sentences {

@@ -20,6 +20,7 @@ import { Clients, clientWorkload } from "./clients/workload.ts";
 import { LastingPhase } from "./lasting/phase.ts";
 import { scenarioOf } from "./lasting/scenario.ts";
 import { SimulatedNemesis } from "./nemesis/nemesis.ts";
+import { rollOut } from "./nemesis/rollout.ts";
 import type { RunOutcome } from "./observe/outcome.ts";
 import type { Plan } from "./plan/plan.ts";
 import { watchQueues } from "./observe/queues.ts";
@@ -79,12 +80,20 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   await Promise.all(world.hosts.map((host) => host.start()));
   world.watch(watchQueues(world));
   workload.start(world);
+  const versions = world.hosts.find((host) => host.versions.length > 0)?.versions ?? [];
+  const rollout = rollOut(world, versions);
+  world.watch(rollout);
   await world.sleep(world.plan.ms - world.clock.now());
   world.tell("The faults are over.");
   nemesis.heal();
   const slowest = Math.max(1, ...world.hosts.map(({ timeScale }) => timeScale));
   await waitUntil(world, "a leader", slowest * LEADER_TIMEOUTS, () => world.leader !== null);
   await waitUntil(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
+  if (versions.length > 0) {
+    await withTimeLimit(world, "the rollout", rollout);
+    const hasSwitched = (): boolean => world.leader?.raft?.status().machine?.version === versions.at(-1);
+    await waitUntil(world, "the machine's newest version", STEP_TIMEOUTS, hasSwitched);
+  }
   await runLastingPhase(world, workload);
   await runFinalChecks(world, workload);
   if (!world.failed && world.plan.events.some(({ type }) => type === "hungDisks")) await checkSlowElection(world);

@@ -186,6 +186,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
 
   newHost(): AppHost<Command, Reply, Query, Answer> {
     const host = new AppHost(this.hosts.length + 1, this.#environment);
+    host.release = Math.max(...this.hosts.map(({ release }) => release));
     this.hosts.push(host);
     this.links.refresh();
     return host;

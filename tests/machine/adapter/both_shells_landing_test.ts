@@ -57,7 +57,7 @@ async function releasesOfGuide(): Promise<Record<"first" | "switched" | "unswitc
   const directory = saveServiceGuide();
   const load = async (file: string): Promise<Auction> =>
     (await import(pathToFileURL(`${directory}/${file}`).href)).auction;
-  const [first, switched] = [await load("auction.ts"), await load("auction2.ts")];
+  const [first, switched] = [await load("auction.ts"), await load("counting.ts")];
   const apply: Auction["apply"] = (state, command, index) => {
     const [next, reply] = first.apply(state, command, index);
     return [reply === "accepted" ? { ...next, bids: (next.bids ?? 0) + 1 } : next, reply];
@@ -66,7 +66,7 @@ async function releasesOfGuide(): Promise<Record<"first" | "switched" | "unswitc
 }
 
 for (const name of SHELLS) {
-  Deno.test(`a rolling deploy under ${name} keeps replicas equal only with the guide's switch`, async () => {
+  Deno.test(`a rolling deploy under ${name} keeps replicas equal only with the manual's switch`, async () => {
     const { first, switched, unswitched } = await releasesOfGuide();
     const deploy = (next: Auction) =>
       inShell(name, first, async ({ log, members, start }) => {

@@ -31,6 +31,8 @@ export type WhyRejected =
   | "TooManyKeys"
   /** The idempotency key was already used for a different command, which may have been applied. */
   | "KeyReused"
+  /** Only a version of the machine that is not in force yet knows the command. See `message`. */
+  | "NotReleased"
   /** The session has already acknowledged the reply to this request. */
   | "AlreadyAcknowledged"
   /** The requested membership is not allowed. */
@@ -215,6 +217,8 @@ export interface Status {
   readonly clusterVersion?: number;
   /** The highest `appVersion` that every member has reached. It never decreases. */
   readonly appVersion?: number;
+  /** Present for a machine of `defineMachine`. */
+  readonly machine?: MachineStatus;
   /** 0 until a restore or recovery, and different after each. Log indexes are comparable only within an epoch. */
   readonly epoch?: number;
   /**
@@ -464,4 +468,18 @@ export interface WatchOptions {
   readonly failOnStall?: boolean;
   /** Ends the watch when it aborts. */
   readonly signal?: AbortSignal;
+}
+
+/**
+ * The versions of a machine of `defineMachine`.
+ *
+ * @internal
+ */
+export interface MachineStatus {
+  /** The version in force at the applied index. A machine without a version has version 0. */
+  readonly version: number;
+  /** The oldest version that the data of any member needs. You can delete the versions before it. */
+  readonly oldestNeeded: number;
+  /** The members that must get the newest release before the machine switches to it. */
+  readonly waitsFor: readonly NodeId[];
 }

@@ -13,7 +13,7 @@ import {
   reportsOldCopy,
   strangerOf,
 } from "../../../../core/forming/admission.ts";
-import type { Presence, Profile } from "../../../../core/forming/handshake.ts";
+import type { MachineDeclaration, Presence, Profile } from "../../../../core/forming/handshake.ts";
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
@@ -72,6 +72,8 @@ export class ClusterGuard {
   observer: HandshakeObserver | undefined;
   /** Whether this node exchanges marks with its peers. `Marks` sets it before the transport opens. */
   hasMarks = false;
+  /** `Releases` keeps it current. */
+  machine: MachineDeclaration | undefined;
   readonly #parts: ClusterGuardParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -115,6 +117,10 @@ export class ClusterGuard {
     return this.#contacts.get(id)?.peer.profile?.presence;
   }
 
+  machineOf(id: NodeId): MachineDeclaration | undefined {
+    return id === this.#parts.identity.id ? this.machine : this.#contacts.get(id)?.peer.profile?.machine;
+  }
+
   /** Whether a peer has announced that it exchanges marks. */
   peerHasMarks(id: NodeId): boolean {
     return this.#contacts.get(id)?.peer.profile?.hasMarks === true;
@@ -154,6 +160,7 @@ export class ClusterGuard {
       ...this.local.profile(to, this.#refusedTokens.get(to)),
       ephemeralExpect,
       hasMarks: this.hasMarks || undefined,
+      machine: this.machine,
       ...this.observer?.declarationTo(to),
     });
   }
@@ -243,7 +250,9 @@ export class ClusterGuard {
   /** Sends the profile to each peer for which it has changed. Call on every tick. */
   sendProfiles(): void {
     const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
-    const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack}`;
+    const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack} ${
+      JSON.stringify(this.machine)
+    }`;
     for (const [id, contact] of this.#contacts) {
       const summary = `${common} ${JSON.stringify(this.observer?.declarationTo(id))}`;
       if (contact.sentProfile !== summary) void this.#sendProfile(contact, summary);

@@ -265,6 +265,7 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   QueryFailed: 24,
   KeyReused: 25,
   DiskFull: 26,
+  NotReleased: 28,
   DirectoryDeleted: 27,
 });
 

@@ -30,6 +30,8 @@ export class RecordUpdates {
   readonly #parts: RecordUpdatesParts;
   /** The version to which this node raises the cluster, once every member supports it. */
   readonly #maxVersion: number;
+  /** The `appVersion` of a machine with versions rises only with a switch (`releases/releases.ts`). */
+  readonly #hasVersions: boolean;
   #versionHolds: readonly VersionHold[] = [];
   #appVersionHolds: readonly VersionHold[] = [];
 
@@ -37,6 +39,7 @@ export class RecordUpdates {
     this.#parts = parts;
     // Other clusters need nothing newer, and the workers of a job must be able to share a directory with those of 0.15.0.
     this.#maxVersion = adapterHooksOf(parts.machine) === undefined ? MIN_PEER_VERSION : SUPPORTED_VERSION;
+    this.#hasVersions = adapterHooksOf(parts.machine)?.versions !== undefined;
   }
 
   /**
@@ -49,6 +52,10 @@ export class RecordUpdates {
     const { appVersion, version } = joiner;
     this.#versionHolds = withJoiner(this.#versionHolds, version, now);
     this.#appVersionHolds = withJoiner(this.#appVersionHolds, appVersion, now);
+  }
+
+  get joiningAppVersions(): readonly number[] {
+    return heldVersions(this.#appVersionHolds, this.#parts.clock.now());
   }
 
   /**
@@ -68,9 +75,8 @@ export class RecordUpdates {
       version: Math.min(member.version, maxVersion),
     }));
     const { appVersion } = system.cluster;
-    const isHeld = members.every((one) => one.appVersion > appVersion) &&
-      commands.canReadState?.() === false;
-    const heldAppVersions = isHeld ? [appVersion] : heldVersions(this.#appVersionHolds, clock.now());
+    const isUnreadable = members.every((one) => one.appVersion > appVersion) && commands.canReadState?.() === false;
+    const heldAppVersions = isUnreadable || this.#hasVersions ? [appVersion] : this.joiningAppVersions;
     const update = planUpdate(system.cluster, members, newLineage, heldAppVersions);
     if (update === null) return;
     cluster.local.require(update.version ?? system.cluster.version, update.appVersion);

@@ -12,12 +12,12 @@ import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
-import { recordUpdateIn } from "../state/cluster_record.ts";
+import { type MachineSwitch, recordUpdateIn } from "../state/cluster_record.ts";
 import type { Engine } from "../state/engine.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { adapterHooksOf, type MachineVersions, versionsFor } from "../../../machine/adapter_hooks.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
-import { StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
+import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
@@ -40,7 +40,7 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
 /** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
 export type ApplyProgress = Pick<
   Applier<never, never, never, never>,
-  "index" | "isHeld" | "dequeued" | "time" | "corruption" | "dispute" | "backlogBytes" | "due"
+  "index" | "isHeld" | "isWithheld" | "dequeued" | "time" | "corruption" | "dispute" | "backlogBytes" | "due"
 >;
 
 /** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
@@ -53,6 +53,8 @@ export interface ApplyObserver<Command, Reply> {
   /** Called between batches. `bytes` is the size of the entries applied since the last call. */
   appliedUpTo(index: number, bytes: number): void;
   reconfigured(configuration: ConfigurationIds, index: number): void;
+  /** Called when the machine has migrated its state, before `reconfigured`. */
+  switched?(index: number, change: MachineSwitch): void;
   restored(snapshot: Snapshot, isRepair: boolean): void;
 }
 
@@ -75,6 +77,7 @@ const MAX_BATCH_BYTES = 2 << 20;
 /** Owns access to the state machine. */
 export class Applier<Command, Reply, Query, Answer> {
   readonly #parts: ApplierParts<Command, Reply, Query, Answer>;
+  readonly #codec: StateMachine<Command, Reply>["codec"];
   readonly #gate: QueryGate;
   readonly #slice: TimeSlice;
   #queue: Entry[] = [];
@@ -105,6 +108,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** `index` is the state machine's applied index. */
   constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
     this.#parts = parts;
+    this.#codec = codecInForce(parts.machine.codec, adapterHooksOf(parts.machine)?.versions);
     this.#gate = new QueryGate(parts.clock);
     this.#slice = new TimeSlice(parts.clock);
     this.#index = this.dequeued = index;
@@ -324,7 +328,7 @@ export class Applier<Command, Reply, Query, Answer> {
 
   #nextBatch(): ApplyBatch<Command, Reply> {
     const { machine, skip, system } = this.#parts;
-    const batch = new ApplyBatch<Command, Reply>(machine.codec, system, skip);
+    const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
     while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
       const entry = this.#queue[this.#head];
@@ -407,7 +411,9 @@ export class Applier<Command, Reply, Query, Answer> {
     const { engine, machine, observer, system } = this.#parts;
     const change = this.#stepConfChange(entry);
     const { configuration } = engine.node;
-    system.setMembers(configuration, recordUpdateIn(change.context));
+    const update = recordUpdateIn(change.context);
+    const before = system.cluster.machineVersion ?? 0;
+    system.setMembers(configuration, update);
     const done = (): void => {
       system.forgetChanges();
       this.#advance(entry.index);
@@ -416,6 +422,13 @@ export class Applier<Command, Reply, Query, Answer> {
       engine.deliver({ type: "Applied", index: entry.index });
       observer.appliedUpTo(entry.index, entry.data.length);
     };
+    const { machineSwitch } = update;
+    if (machineSwitch !== undefined && machineSwitch.to > before) {
+      return versionsFor(machine, machineSwitch.to).switchTo(machineSwitch).then(() => {
+        observer.switched?.(entry.index, machineSwitch);
+        done();
+      });
+    }
     if (machine.durability !== undefined) {
       const stored = machine.apply({
         commands: [],
@@ -480,6 +493,16 @@ export class Applier<Command, Reply, Query, Answer> {
     for (const work of this.#atRest.splice(0)) work();
     this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
   }
+}
+
+/** Each entry is decoded by the version that is in force at its index. */
+function codecInForce<Command, Reply>(
+  codec: StateMachine<Command, Reply>["codec"],
+  versions: MachineVersions | undefined,
+): StateMachine<Command, Reply>["codec"] {
+  if (versions === undefined) return codec;
+  const decode: Codec<Command>["decode"] = (data) => (versions.codec() as Codec<Command>).decode(data);
+  return { reply: codec.reply, command: { encode: codec.command.encode, decode } };
 }
 
 // ---- Query gate ----

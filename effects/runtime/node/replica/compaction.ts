@@ -96,6 +96,15 @@ export class Compaction<Command, Reply, Query, Answer> {
     return covered;
   }
 
+  /** Discards the entries up to a switch of the machine's version, however few they are. */
+  async compactThrough(index: number): Promise<void> {
+    const { applier, engine, signal, snapshots } = this.#parts;
+    if (applier.corruption !== null || applier.isWithheld || !snapshots.isReady || this.#compacted >= index) return;
+    const covered = Math.min(await this.#makeDurable(), engine.node.applied);
+    const isDue = index <= covered && index > Math.max(engine.node.log.snapshot.index, this.#compacted);
+    if (isDue && !signal.aborted) this.#discard(index, covered);
+  }
+
   /** Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable. */
   async #compactNow(): Promise<number> {
     const { clock } = this.#parts;

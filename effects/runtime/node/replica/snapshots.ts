@@ -113,6 +113,11 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     return this.#making === null && this.#parts.clock.now() >= this.#retryAt;
   }
 
+  /** The index of the snapshot from which a start would begin, or 0. */
+  get storedIndex(): number {
+    return O.toNullable(this.#latest)?.index ?? 0;
+  }
+
   get isMaking(): boolean {
     return this.#making !== null || this.#isKeeping;
   }

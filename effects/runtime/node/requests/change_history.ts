@@ -6,6 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, isConfChange } from "../../../../core/entry.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
+import { switchIn } from "../releases/switch_entries.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
 import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
@@ -16,7 +17,7 @@ import type { StateMachine } from "../../../machine/state_machine.ts";
 const CACHE_SIZE = 1024;
 
 /** The watch event for one log entry. */
-export type Change<Command, Reply> = Extract<WatchEvent<Command, Reply>, { type: "Applied" | "TimePassed" }>;
+export type Change<Command, Reply> = Extract<WatchEvent<Command, Reply>, { type: "Applied" | "TimePassed" | "Missed" }>;
 
 type WatchedMachine<Command, Reply> = Pick<
   StateMachine<Command, Reply>,
@@ -123,7 +124,7 @@ export class ChangeHistory<Command, Reply> {
     const recent = this.#recent[index % CACHE_SIZE];
     if (recent?.index === index) return recent;
     const [read, expired] = [this.#read(index), this.#copied(this.#expired?.get(index))];
-    const change = read === null || expired === undefined ? read : { ...read, expired };
+    const change = read === null || read.type === "Missed" || expired === undefined ? read : { ...read, expired };
     // Only the codec can copy a command that is an instance of a class, so each watcher decodes its own.
     if (change !== null && this.#copy === undefined) this.#recent[index % CACHE_SIZE] = change;
     return change;
@@ -148,12 +149,13 @@ export class ChangeHistory<Command, Reply> {
     const { codec, due } = this.#machine;
     const stored = this.#replies?.get(index);
     const entry = this.#engine.node.log.at(index);
-    if (isConfChange(entry)) return null;
     const time = this.#timeAt(index);
+    // A switch changes the state without a command. Log time is 0 only in a new cluster, which has had no state before.
+    if (isConfChange(entry)) return time > 0 && switchIn(entry) !== undefined ? { type: "Missed", index } : null;
     const bytes = stored === null ? null : commandIn(entry.data);
     if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
     const command = codec.command.decode(bytes);
-    if (E.isLeft(command)) return null; // unreachable: the command was decoded when it was applied
+    if (E.isLeft(command)) return { type: "Missed", index }; // Only an earlier version of the machine knows it.
     const reply = stored === undefined || stored === null ? {} : { reply: this.#copied(stored) };
     return { type: "Applied", index, time, command: command.right, ...reply };
   }

@@ -1,15 +1,17 @@
-// Holds commands back until the node knows how to encode them.
+// Holds a command back until the node knows whether it may propose it. Later commands wait too, so that they stay behind it.
 //
 // A new node does not know its cluster's version. A member of 0.15.0 would stop at a command with a `Map`, whereas a newer
-// cluster must keep that `Map`. Plain JSON is the same in both, so it waits here only to stay behind an earlier command.
+// cluster must keep that `Map`. Likewise, a command that only the machine's newest version knows waits for a switch that is
+// due, or that this node has yet to apply.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import { copyData } from "../../../machine/values/copy.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
+import type { Releases } from "../releases/releases.ts";
+import type { Reads } from "./reads.ts";
 import type { Requests } from "./requests.ts";
 import type { WriteQueue } from "./write_queue.ts";
 
@@ -17,6 +19,8 @@ interface EarlyParts<Command, Reply> extends NodeContext {
   readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
   readonly cluster: Pick<ClusterGuard, "mayPropose">;
   readonly queue: Pick<WriteQueue<Command, Reply>, "addCommand">;
+  readonly reads: () => Pick<Reads, "ready">;
+  readonly releases: Pick<Releases, "isSwitchDue"> | undefined;
   readonly requests: Requests;
 }
 
@@ -24,15 +28,19 @@ interface EarlyCommand<Command, Reply> {
   readonly command: Command;
   readonly options: RequestOptions;
   readonly deadline: number;
+  /** Whether the node has applied what was committed when the command arrived. */
+  isCurrent: boolean;
   readonly resolve: (result: Either<ProposeError, Reply> | Promise<Either<ProposeError, Reply>>) => void;
 }
 
 export class EarlyCommands<Command, Reply> {
   readonly #parts: EarlyParts<Command, Reply>;
+  readonly #adapter: AdapterHooks | undefined;
   #held: EarlyCommand<Command, Reply>[] = [];
 
   constructor(parts: EarlyParts<Command, Reply>) {
     this.#parts = parts;
+    this.#adapter = adapterHooksOf(parts.machine);
     parts.signal.addEventListener("abort", () => this.review(), { once: true });
   }
 
@@ -46,26 +54,45 @@ export class EarlyCommands<Command, Reply> {
       );
     }
     const deadline = deadlineOf(clock, options, requests.timeoutMs);
-    return new Promise((resolve) => this.#held.push({ command: copyData(command), options, deadline, resolve }));
+    return new Promise((resolve) => {
+      const held = { command: this.#adapter?.copy(command) ?? command, options, deadline, isCurrent: false, resolve };
+      this.#held.push(held);
+      if (this.#isTooNew(command)) void this.#catchUp(held);
+    });
   }
 
-  /** Call at each tick, and when the cluster's version may have changed. */
+  /** Call at each tick, and when the version of the cluster or of the machine may have changed. */
   review(): void {
     if (this.#held.length === 0) return;
-    const { clock, cluster, queue, requests, signal } = this.#parts;
+    const { clock, cluster, queue, releases, requests, signal } = this.#parts;
     for (const held of this.#held.splice(0)) {
-      const { command, deadline, options, resolve } = held;
+      const { command, deadline, isCurrent, options, resolve } = held;
       const timeoutMs = deadline - clock.now();
+      // The queue rejects a command that is still too new.
+      const submit = (): void => resolve(queue.addCommand(command, { ...options, timeoutMs }, requests.reply));
       if (signal.aborted || options.signal?.aborted) resolve(E.left(requests.rejected("Aborted")));
+      else if (timeoutMs <= 0 && isCurrent && this.#isTooNew(command)) submit();
       else if (timeoutMs <= 0) resolve(E.left(requests.rejected("NoLeader")));
-      else if (cluster.mayPropose) resolve(queue.addCommand(command, { ...options, timeoutMs }, requests.reply));
-      else this.#held.push(held);
+      else if (this.#held.length > 0 || !cluster.mayPropose) this.#held.push(held);
+      else if (this.#isTooNew(command) && (!isCurrent || releases?.isSwitchDue)) this.#held.push(held);
+      else submit();
     }
   }
 
+  async #catchUp(held: EarlyCommand<Command, Reply>): Promise<void> {
+    const { clock, reads } = this.#parts;
+    held.isCurrent = E.isRight(await reads().ready({ timeoutMs: held.deadline - clock.now() }));
+    this.review();
+  }
+
   #mustWait(command: Command): boolean {
-    const { cluster, machine, signal } = this.#parts;
+    const { cluster, signal } = this.#parts;
     if (this.#held.length > 0) return true;
-    return !cluster.mayPropose && !signal.aborted && (adapterHooksOf(machine)?.dependsOnFormat(command) ?? false);
+    if (this.#adapter === undefined || signal.aborted) return false;
+    return (!cluster.mayPropose && this.#adapter.dependsOnFormat(command)) || this.#isTooNew(command);
+  }
+
+  #isTooNew(command: Command): boolean {
+    return this.#adapter?.versions?.isTooNew(command) ?? false;
   }
 }

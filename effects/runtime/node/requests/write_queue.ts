@@ -10,6 +10,7 @@ import { isInstance } from "../../../base/realm.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
 import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
+import type { Releases } from "../releases/releases.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
@@ -33,6 +34,7 @@ export interface SessionRequestOptions extends RequestOptions {
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly applier: Pick<ApplyProgress, "dispute">;
+  readonly releases: Pick<Releases, "whyNotReleased"> | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
   readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;
@@ -216,10 +218,12 @@ export class WriteQueue<Command, Reply> {
     this.expire(Infinity, "Aborted");
   }
 
-  /** Returns the rejection if this node's state is disputed or its directory is lost, or the voters have no room. */
+  /** Returns the rejection if this node cannot serve, the command comes too early, or the voters have no room for it. */
   #checkCommand(command: Command, bytes: number): Either<ProposeError, never> | null {
-    const { applier, disk, machine } = this.#parts;
+    const { applier, disk, machine, releases } = this.#parts;
     if (applier.dispute !== null) return this.#refuse("Aborted", applier.dispute);
+    const notReleased = releases?.whyNotReleased(command) ?? null;
+    if (notReleased !== null) return this.#refuse("NotReleased", notReleased);
     // Proposals that lack space give way to a command that fits, so they do not count against it.
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
     const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);

@@ -19,6 +19,7 @@ import {
   type Entry,
   type EntryId,
   isConfChange,
+  NO_BYTES,
   type NodeId,
   ORIGIN,
   type Proposal,
@@ -36,12 +37,16 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
+import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import type { Releases } from "../releases/releases.ts";
+import { switchesIn } from "../releases/switch_entries.ts";
 import type { Requests } from "./requests.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { Stamping } from "./time.ts";
 import { emptyIfUndecodable, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 
 interface WritesParts<Command, Reply> extends NodeContext {
+  readonly releases: Pick<Releases, "holdsCommands"> | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
@@ -83,6 +88,7 @@ export class Writes<Command, Reply> {
   readonly #parts: WritesParts<Command, Reply>;
   readonly #appended: AppendedProposals<Reply>;
   readonly #window: BatchWindow;
+  readonly #adapter: AdapterHooks | undefined;
   /** Makes an entry's data unique in the log. */
   readonly #tag: (data: Bytes) => Bytes;
 
@@ -97,6 +103,7 @@ export class Writes<Command, Reply> {
 
   constructor(parts: WritesParts<Command, Reply>) {
     this.#parts = parts;
+    this.#adapter = adapterHooksOf(parts.machine);
     this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
     this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
@@ -116,7 +123,10 @@ export class Writes<Command, Reply> {
     if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
     // The sender has its own directory, so it can take over. Its clients only have to wait.
     if (this.#parts.disk.directory.refusesWrites()) return Promise.resolve(E.left("TransferInProgress"));
-    const entries = forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
+    // A machine with versions checks them when it appends them, because the version may change until then.
+    const entries = this.#adapter?.versions === undefined
+      ? forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry))
+      : forwarded;
     this.#parts.engine.wake();
     return new Promise((report) => this.#received.push({ entries, term, report }));
   }
@@ -125,7 +135,7 @@ export class Writes<Command, Reply> {
   flush(): void {
     const { engine: { node }, persistence } = this.#parts;
     if (!this.hasQueued) return;
-    if (node.role === "leader" && this.#window.isClosed()) return;
+    if (node.role === "leader" && (this.#window.isClosed() || this.#awaitsSwitch())) return;
     const submissions = this.#received.splice(0);
     let own: Batch<Reply> = [];
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
@@ -220,6 +230,26 @@ export class Writes<Command, Reply> {
     return this.#parts.stamping.knowsTime && this.#parts.cluster.mayPropose;
   }
 
+  /**
+   * Whether a leader must hold commands back, because it cannot tell which version would apply them. Even a machine without
+   * versions may have inherited a switch from the previous leader.
+   */
+  #awaitsSwitch(): boolean {
+    const { engine: { node }, releases } = this.#parts;
+    if (this.#adapter === undefined || node.role !== "leader") return false;
+    if (releases?.holdsCommands()) return true;
+    const { pendingConfIndex } = node.own;
+    return pendingConfIndex > node.applied && switchesIn(node.log, node.applied + 1, pendingConfIndex).length > 0;
+  }
+
+  /** Replaces each forwarded command that the version in force cannot decode, because it would stop every node. */
+  #readable({ entries, ...rest }: Submission): Submission {
+    const versions = this.#adapter?.versions;
+    if (versions === undefined) return { entries, ...rest };
+    const inForce = { encode: () => NO_BYTES, decode: (data: Bytes) => versions.codec().decode(data) };
+    return { entries: entries.map((entry) => emptyIfUndecodable(inForce, entry)), ...rest };
+  }
+
   /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
   #hasOutlived(term: number, time: number): boolean {
     const { cluster, engine: { node }, settings } = this.#parts;
@@ -251,7 +281,7 @@ export class Writes<Command, Reply> {
   #appendTogether(submissions: readonly Submission[], own: Batch<Reply>, currentTerm: number): void {
     // A delayed batch must not be appended after writes that its client has since sent to another leader.
     for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
-    const current = submissions.filter(({ term }) => term === currentTerm);
+    const current = submissions.filter(({ term }) => term === currentTerm).map((one) => this.#readable(one));
     if (current.length === 0 && own.length === 0) return;
     const { disk } = this.#parts;
     const all = own.length === 0 ? current : [...current, this.#submissionOf(own)];

@@ -19,6 +19,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
+import { type Switch } from "../../../../core/releases/rollout.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../../../wire/configuration.ts";
@@ -51,6 +52,8 @@ export const FEATURE_VERSIONS = {
   presence: 8,
   /** The exact encoding of the values of `stateMachineOf`. Only a cluster of such a machine rises to this version. */
   exactValues: 9,
+  /** The version of a machine of `defineMachine` in the cluster record. */
+  machineVersions: 9,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
@@ -79,6 +82,8 @@ export interface ClusterRecord {
   readonly version: number;
   /** The application version that every member supports. It never decreases. */
   readonly appVersion: number;
+  /** The version of a machine of `defineMachine` that applies the next command, once there is one. */
+  readonly machineVersion?: number;
   /** The peer address of each member. */
   readonly addresses: ReadonlyMap<NodeId, Address>;
   /** The data directory of each member that a leader has seen. */
@@ -102,7 +107,15 @@ export function isFormerMember(record: ClusterRecord, id: NodeId): boolean {
 }
 
 /** Fields to merge into the record. `promised` applies only to the members listed in `addresses`. */
-export type RecordUpdate = Partial<ClusterRecord>;
+export interface RecordUpdate extends Partial<ClusterRecord> {
+  /** Sets `machineVersion`, unless that is already as high. */
+  readonly machineSwitch?: MachineSwitch;
+}
+
+export interface MachineSwitch extends Switch {
+  /** The log time that `migrate` gets. */
+  readonly time: number;
+}
 
 /** The record before the first log entry. */
 export const EMPTY_RECORD: ClusterRecord = {
@@ -134,6 +147,7 @@ export function updateRecord(
   const wasEphemeral = record.ephemeral ?? new Map<NodeId, number>();
   const ephemeral = new Map([...merge(wasEphemeral, update.ephemeral)].filter(([, expect]) => expect > 0));
   const removedUpTo = Math.max(record.removedUpTo ?? 0, ...[...wasEphemeral.keys()].filter((id) => !members.has(id)));
+  const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
   return {
     lineage: isFixed ? record.lineage : lineage,
     version,
@@ -145,6 +159,7 @@ export function updateRecord(
     ),
     removed: new Set(known.filter((id) => !members.has(id) && !wasEphemeral.has(id))),
     // Replicas compare their encoded records, and older releases do not have these fields.
+    ...machineVersion > 0 && { machineVersion },
     ...ephemeral.size > 0 && { ephemeral },
     ...removedUpTo > 0 && { removedUpTo },
   };
@@ -253,6 +268,8 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   lineage: LINEAGE,
   version: NATURAL,
   appVersion: NATURAL,
+  machineVersion: NATURAL,
+  machineSwitch: t.type({ from: NATURAL, to: NATURAL, time: NATURAL }),
   addresses: byNode(t.string),
   incarnations: byNode(t.string),
   promised: NODE_SET,

@@ -262,6 +262,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
   }),
   t.partial({ foundedAt: t.number, term: NATURAL, cluster: t.string, ephemeralExpect: NATURAL }),
   t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
+  t.partial({ machine: t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }) }),
 ]);
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */

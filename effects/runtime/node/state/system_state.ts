@@ -3,6 +3,7 @@
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { isInstance } from "../../../base/realm.ts";
+import { adapterHooksOf, versionsFor } from "../../../machine/adapter_hooks.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
 import type { SystemRecord } from "../../../machine/system_record.ts";
@@ -177,6 +178,12 @@ export function snapshotContents(
   return started;
 }
 
+function recordIn(records: readonly SystemRecord[]): ClusterRecord {
+  const system = new SystemState();
+  system.restore(records.filter(({ key }) => key === "members"));
+  return system.cluster;
+}
+
 /** Replaces the state of `machine` and `system` with the snapshot in `file`. */
 export async function restoreMachine<Command, Reply, Query, Answer>(
   file: Pick<SnapshotFile, "snapshot" | "chunks">,
@@ -186,6 +193,10 @@ export async function restoreMachine<Command, Reply, Query, Answer>(
 ): Promise<void> {
   const chunks = file.chunks()[Symbol.asyncIterator]();
   const records = await readRecords(chunks);
+  const { machineVersion = 0 } = recordIn(records);
+  if (machineVersion > 0 || adapterHooksOf(machine)?.versions !== undefined) {
+    versionsFor(machine, machineVersion).reset(machineVersion);
+  }
   await machine.restore({ [Symbol.asyncIterator]: () => chunks }, {
     index: file.snapshot.index,
     records,

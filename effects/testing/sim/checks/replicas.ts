@@ -4,7 +4,7 @@
 // inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { ADAPTER_HOOKS, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { ADAPTER_HOOKS, adapterHooksOf, type MachineVersions } from "../../../machine/adapter_hooks.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { HAS_FIXED_RULES, hasFixedRules } from "../../../runtime/node/replica/mark_hashes.ts";
@@ -129,6 +129,10 @@ export class Replicas<Command, Reply, Query, Answer> {
     };
     this.#newest.set(id, watched);
     const hooks = adapterHooksOf(machine);
+    // A node that holds a command back copies it, which would lose its operation number.
+    const copy = <A>(value: A): A =>
+      [...this.#proposed].some(({ command }) => Object.is(command, value)) ? value : hooks?.copy(value) ?? value;
+    const versions = hooks?.versions && this.#watchVersions(id, watched, hooks.versions);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
@@ -142,13 +146,34 @@ export class Replicas<Command, Reply, Query, Answer> {
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
       ...hasFixedRules(machine) && { [HAS_FIXED_RULES]: true },
-      // No simulated member is old, and a node that holds a command back copies it, which would lose its operation number.
-      ...{ [ADAPTER_HOOKS]: hooks && { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false } },
+      // No simulated member is old.
+      ...{
+        [ADAPTER_HOOKS]: hooks &&
+          { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false, copy, versions },
+      },
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#bestDeadline(watched, due);
         return due;
       },
+    };
+  }
+
+  #watchVersions(id: NodeId, watched: { readonly done: number }, versions: MachineVersions): MachineVersions {
+    return {
+      all: versions.all,
+      get inForce() {
+        return versions.inForce;
+      },
+      reset: (version) => versions.reset(version),
+      switchTo: (change) => {
+        this.sequence.switched(id, watched.done, change);
+        return versions.switchTo(change);
+      },
+      trySwitch: (to, time) => versions.trySwitch(to, time),
+      codec: () => this.#numbered(id, versions.codec() as Codec<Command>),
+      isTooNew: (command) => versions.isTooNew(command),
+      pretendToBe: (version) => versions.pretendToBe(version),
     };
   }
 

@@ -1,5 +1,6 @@
 // The command sequence that all replicas must apply, reconstructed by observing them.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
+import type { Switch } from "../../../../core/releases/rollout.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { show } from "./values.ts";
 import { equalBytes } from "../../../base/bytes.ts";
@@ -19,11 +20,12 @@ export interface AppliedCommand<Command> {
   readonly by: NodeId;
 }
 
-/** An advance of log time without a command, which may expire keys. */
+/** A change without a command: an advance of log time, which may expire keys, or a switch of the machine's version. */
 export interface TimeAdvance {
   /** The number of commands applied before the advance. */
   readonly count: number;
   readonly time: number;
+  readonly change?: Switch;
 }
 
 /** The global command sequence. It grows whenever a replica is the first to apply a command. */
@@ -79,6 +81,16 @@ export class Sequence<Command> {
   timePassed(count: number, time: number): void {
     const known = Math.max(this.#applied.at(-1)?.time ?? 0, this.#passed.at(-1)?.time ?? 0);
     if (time > known) this.#passed.push({ count, time }); // unless another replica got there first
+  }
+
+  /** Records that a replica has switched the machine's version after `count` commands. */
+  switched(by: NodeId, count: number, { time, ...change }: Switch & { readonly time: number }): void {
+    const first = this.#passed.find((one) => one.change?.to === change.to);
+    if (first === undefined) return void this.#passed.push({ count, time, change });
+    if (first.count === count) return;
+    const sentence =
+      `node ${by} switches to version ${change.to} after ${count} commands, but another node after ${first.count}`;
+    this.#report("Equal Replicas", sentence);
   }
 
   /** Records that a replica has applied `count` commands up to log index `index`. */

@@ -44,6 +44,10 @@ export interface SimulatedHost extends FaultyHost, HostView {
   holdDown(): () => Promise<void>;
   /** Shuts the node down gracefully and restarts it with scaled timeouts and a leader priority. */
   restartWith(timeScale: number, priority: number): Promise<void>;
+  /** The newest version of the machine that its program has. */
+  readonly release: number;
+  /** Replaces its program, and restarts it if it runs. */
+  deploy(release: number): Promise<void>;
   /** Ends all temporary faults. */
   heal(): void;
   /** Delays every event by up to `ms` milliseconds. */

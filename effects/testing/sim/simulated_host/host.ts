@@ -4,8 +4,11 @@ import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
+import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { TOO_LATE } from "../../../machine/versions/chain.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
+import { MIGRATION_FAILED } from "../../../runtime/node/releases/releases.ts";
 import { markKindsOf } from "../../../runtime/node/replica/mark_hashes.ts";
 import { startNode } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -41,6 +44,9 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   lost = false;
   timeScale = 1;
   priority = 0;
+  release = 0;
+  /** All versions of the application's machine, once it has started. */
+  versions: readonly number[] = [];
   readonly audit: DiskAudit;
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
@@ -112,7 +118,12 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     });
     if (this.incarnation === 1 && this.rate !== 1) this.observer.fault("clockDrift");
     const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
-    this.machine = wrap(id, this.#bare ??= app.machine({ clock: process.settings.clock, random }));
+    this.#bare ??= app.machine({ clock: process.settings.clock, random });
+    const versions = adapterHooksOf(this.#bare)?.versions;
+    this.versions = versions?.all ?? [];
+    this.release = Math.max(this.release, this.versions[0] ?? 0);
+    versions?.pretendToBe(this.release);
+    this.machine = wrap(id, this.#bare);
     this.#starting = startNode({
       ...process.settings,
       id,
@@ -194,6 +205,22 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.timeScale = timeScale;
     this.priority = priority;
     await this.start();
+  }
+
+  async deploy(release: number): Promise<void> {
+    this.release = release;
+    if (this.up) await this.restartWith(this.timeScale, this.priority);
+  }
+
+  /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
+  #upgradesIfTooLate(message: string): boolean {
+    const next = this.versions.find((version) => version > this.release);
+    if (next === undefined || !message.includes(TOO_LATE)) return false;
+    this.#environment.tell(`Node ${this.id} is refused, and gets version ${next} of the machine: ${message}`);
+    this.release = next;
+    this.crash();
+    this.#environment.watch(this.start());
+    return true;
   }
 
   heal(): void {
@@ -286,6 +313,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     const { fail, observer: { counted: { faults } }, tell, watch } = this.#environment;
     // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
     if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
+    if (fields?.code === MIGRATION_FAILED) fail("The machine switches", `node ${this.id} reports: ${message}`);
     if (fields?.code !== INTEGRITY_PROBLEM) return;
     const sentence = `node ${this.id} reports: ${message}`;
     this.#hasBeenCorrupt ||= this.diskFaults.has("flippedBits") || this.faults.corruption !== "none";
@@ -299,7 +327,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   #stopped(reason: StopReason): void {
-    if (reason.type === "Closed") return;
+    if (reason.type === "Closed" || ("message" in reason && this.#upgradesIfTooLate(reason.message))) return;
     const error = STORAGE_ERRORS.get(reason);
     if (error?.type === "DiskFull" && error.path.endsWith(".part")) {
       return this.#environment.fail("A failed snapshot stops nothing", `node ${this.id} stopped: ${error.message}`);
@@ -319,6 +347,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   #notStarted(error: unknown): void {
+    if (this.#upgradesIfTooLate(reasonOf(error))) return;
     if (!(error instanceof StartFailure) || this.diskFaults.size === 0) {
       return this.#environment.fail(
         "Nodes start from what they have made durable",

@@ -28,7 +28,8 @@ export const MACHINES: readonly Mutant[] = [
     name: "simulator-drops-marks",
     description: "The simulator's wrapper of a machine hides its hash, so no mark is compared.",
     file: "effects/testing/sim/checks/replicas.ts",
-    find: "[ADAPTER_HOOKS]: hooks && { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false }",
+    find:
+      "[ADAPTER_HOOKS]: hooks && { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false, copy, versions }",
     replace: "",
     ...caughtInMarks("simulate compares marks", "simulation"),
   },

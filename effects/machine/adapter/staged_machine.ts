@@ -1,0 +1,185 @@
+// The state of a machine under `stateMachineOf`, together with the version that it belongs to. A machine without a version
+// has a single stage.
+import type { Bytes } from "../../../core/entry.ts";
+import type { MachineVersions, RunningNodeHooks } from "../adapter_hooks.ts";
+import type { Environment } from "../check/environment.ts";
+import { MachineMisuse } from "../machine_misuse.ts";
+import { type MachineReplica, replicaOf } from "../replica.ts";
+import type { Codec } from "../state_machine.ts";
+import { describeMissingVersion, type Link } from "../versions/chain.ts";
+import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
+import { isNewCommand } from "../versions/new_commands.ts";
+import { commandCodec } from "./node_codecs.ts";
+import { SlicedSnapshots } from "./snapshots.ts";
+
+/** A state of one version. */
+export interface Stage {
+  readonly link: Link;
+  readonly replica: MachineReplica;
+  readonly snapshots: SlicedSnapshots;
+}
+
+export class StagedMachine implements MachineVersions {
+  all: readonly number[];
+  node: RunningNodeHooks | null = null;
+  readonly #chain: readonly Link[];
+  readonly #codecs: ReadonlyMap<number, Codec<unknown>>;
+  /** Outside a node, as in a unit test, the newest version is in force. Its initial state is computed on demand. */
+  #stage: Stage | null = null;
+  /** Set while the log has named no version, and this program has no version 0. No command can have been applied. */
+  #isUnborn = false;
+  /** A migrated copy of the state for reads, until the next command. */
+  #view: { readonly time: number; readonly replica: MachineReplica } | null = null;
+
+  constructor(chain: readonly Link[]) {
+    this.#chain = chain;
+    this.#codecs = new Map(chain.map(({ machine, version }) => [version, commandCodec(machine.commandCodec)]));
+    this.all = chain.map(({ version }) => version);
+    const oldest = this.#newStage(chain[0]); // shows at once whether a snapshot can hold the initial state
+    if (chain.length === 1) this.#stage = oldest;
+  }
+
+  get stage(): Stage {
+    return this.#stage ??= this.#newStage(this.#newest);
+  }
+
+  get inForce(): number {
+    return this.#isUnborn ? 0 : (this.#stage?.link ?? this.#newest).version;
+  }
+
+  get isUnborn(): boolean {
+    return this.#isUnborn;
+  }
+
+  get isNewest(): boolean {
+    return this.inForce === this.#newest.version;
+  }
+
+  get #newest(): Link {
+    return this.#chain[this.#chain.length - 1];
+  }
+
+  /** Call before the state changes. */
+  beforeCommand(): void {
+    this.#view = null;
+    this.stage.snapshots.finishReading();
+  }
+
+  /** The state as the newest version would have it at `time`. */
+  viewAt(time: number): MachineReplica {
+    const { link, replica } = this.stage;
+    const later = this.#linksAfter(link.version, Infinity);
+    if (later.every(({ migrate }) => migrate === undefined)) return replica;
+    if (this.#view?.time !== time) {
+      const migrated = later.reduce((state, next) => callMigrate(next, state, time), replica.copyState().copy);
+      this.#view = { time, replica: this.#newStage(this.#newest, [migrated]).replica };
+    }
+    return this.#view.replica;
+  }
+
+  reset(version: number): void {
+    const isUnborn = version === 0 && this.#chain[0].version > 0;
+    const link = isUnborn ? this.#chain[0] : this.#linkOf(version);
+    // A snapshot follows, unless this is the oldest version.
+    this.#enter(this.#newStage(link, link.previous === undefined ? undefined : [undefined]));
+    this.#isUnborn = isUnborn;
+  }
+
+  async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
+    const [first, last] = [this.#linkOf(from), this.#linkOf(to)];
+    this.beforeCommand();
+    // The founder of a new cluster may have had fewer old versions than this program.
+    const start = this.stage.link === first ? this.stage : this.#newStage(first);
+    this.#enter(await this.#migrate(start, last.version, time));
+  }
+
+  async trySwitch(to: number, time: number): Promise<void> {
+    const { link, snapshots } = this.stage;
+    const chunks = await chunksOf(snapshots.take(this.node));
+    const runs = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
+    for (const run of runs) {
+      const migrated = await this.#migrate(await this.#restored(link, chunks), to, time, run.environment);
+      await this.node?.newSlice().pause();
+      run.ended(migrated.replica.state);
+    }
+    runs[0].requireSameAs(runs[1], this.#linkOf(to));
+  }
+
+  codec(): Codec<unknown> {
+    return this.#codecs.get(this.inForce) ?? this.#refuse(this.inForce);
+  }
+
+  isTooNew(command: unknown): boolean {
+    if (this.isNewest) return false;
+    return this.#isUnborn || isNewCommand(command, this.codec(), this.#codecs.get(this.#newest.version)!);
+  }
+
+  pretendToBe(version: number): void {
+    this.all = this.all.filter((one) => one <= version);
+  }
+
+  /** An unborn machine has no state yet, and its snapshot is empty. */
+  async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
+    this.#view = null;
+    if (!this.#isUnborn) return await this.stage.snapshots.restore(chunks, this.node);
+    for await (const chunk of chunks) if (chunk.length > 0) this.#refuse(0);
+  }
+
+  async *snapshot(): AsyncGenerator<Bytes, void> {
+    if (!this.#isUnborn) yield* this.stage.snapshots.take(this.node);
+  }
+
+  async #migrate(start: Stage, to: number, time: number, environment?: Environment): Promise<Stage> {
+    let stage = start;
+    for (const link of this.#linksAfter(start.link.version, to)) {
+      try {
+        await this.node?.newSlice().pause();
+        const { snapshots } = this.#newStage(link, [callMigrate(link, stage.replica.state, time, environment)]);
+        stage = await this.#restored(link, await chunksOf(snapshots.take(this.node)));
+      } catch (cause) {
+        throw migrationFailure(link, cause);
+      }
+    }
+    return stage;
+  }
+
+  async #restored(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
+    const stage = this.#newStage(link, [undefined]);
+    await stage.snapshots.restore(streamOf(chunks), this.node);
+    return stage;
+  }
+
+  #enter(stage: Stage): void {
+    this.#stage = stage;
+    this.#isUnborn = false;
+    this.#view = null;
+  }
+
+  /** Without `given`, the stage has the version's initial state. */
+  #newStage(link: Link, given?: readonly [state: unknown]): Stage {
+    const replica = replicaOf(link.machine, (problem) => this.node?.report(problem), given);
+    return { link, replica, snapshots: new SlicedSnapshots(replica, link.machine.stateCodec !== undefined) };
+  }
+
+  #linksAfter(from: number, to: number): readonly Link[] {
+    return this.#chain.filter(({ version }) => from < version && version <= to);
+  }
+
+  #linkOf(version: number): Link {
+    return this.#chain.find((link) => link.version === version && this.all.includes(version)) ?? this.#refuse(version);
+  }
+
+  #refuse(version: number): never {
+    throw new MachineMisuse(describeMissingVersion(version, this.all));
+  }
+}
+
+async function* streamOf(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void> {
+  yield* chunks;
+}
+
+async function chunksOf(stream: AsyncIterable<Bytes>): Promise<readonly Bytes[]> {
+  const chunks: Bytes[] = [];
+  for await (const chunk of stream) chunks.push(chunk);
+  return chunks;
+}

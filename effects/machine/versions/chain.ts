@@ -1,0 +1,44 @@
+// The versions of a machine, as `defineMachine` has linked them.
+import type { HostMachine } from "../machine_types.ts";
+
+/** A symbol of the registry, because a machine without a version may have its own field `version` or `previous`. */
+export const RELEASE: unique symbol = Symbol.for("raftfold.release");
+
+export interface AnyMachine extends HostMachine<unknown, unknown, unknown> {
+  /** These replace the options of `stateMachineOf` while the machine is in force as a `previous`. */
+  readonly query?: (state: unknown, query: unknown) => unknown;
+  readonly withTime?: (command: unknown, time: number) => unknown;
+}
+
+export interface Release {
+  readonly version: number;
+  readonly previous?: AnyMachine;
+  readonly migrate?: (old: unknown, time: number) => unknown;
+}
+
+/** One version of a machine. */
+export interface Link extends Release {
+  readonly machine: AnyMachine;
+}
+
+export function hasVersion(machine: object): boolean {
+  return RELEASE in machine;
+}
+
+/** The oldest version first. A machine without a version has version 0. */
+export function chainOf(machine: AnyMachine): readonly Link[] {
+  const release: Release = hasVersion(machine) ? Reflect.get(machine, RELEASE) : { version: 0 };
+  return [...release.previous === undefined ? [] : chainOf(release.previous), { ...release, machine }];
+}
+
+export const TOO_LATE = "cluster has already switched, so it is too late for a rollback";
+
+/** Says what to do if stored data or a peer's data needs a `version` that is not among the program's `versions`. */
+export function describeMissingVersion(version: number, versions: readonly number[]): string {
+  const name = (one: number): string => one === 0 ? "the machine without a version" : `version ${one} of the machine`;
+  const own = versions.length === 1 ? name(versions[0]) : `versions ${versions.join(", ")}`;
+  const advice = version > Math.max(...versions)
+    ? `The ${TOO_LATE}. Start the release that has this version.`
+    : "Put it back into the chain of `previous`, and keep it until `status().machine.oldestNeeded` is higher.";
+  return `The data needs ${name(version)}, but this program has only ${own}. ${advice}`;
+}

@@ -1,0 +1,49 @@
+// Refuses to start a program whose machine lacks a version that the node's data needs.
+import * as O from "fp-ts/lib/Option.js";
+import { newestOf } from "../../../../core/releases/rollout.ts";
+import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { describeMissingVersion } from "../../../machine/versions/chain.ts";
+import type { Found } from "../../storage/storage.ts";
+import { commandIn } from "../requests/change_history.ts";
+import type { ClusterRecord } from "../state/cluster_record.ts";
+import { switchesIn, switchIn } from "./switch_entries.ts";
+
+export interface RecoveredData {
+  readonly found: Found;
+  /** The index and the record of the snapshot that the machine has restored. */
+  readonly applied: number;
+  readonly record: ClusterRecord;
+  /** The cluster's `appVersion` when the node stopped. */
+  readonly appVersion: number;
+}
+
+/** Returns null if the machine can replay the log. An uncommitted switch may yet be overwritten, so it does not count. */
+export function whyVersionsAreRefused(
+  machine: object,
+  { applied, appVersion, found, record }: RecoveredData,
+): string | null {
+  const hooks = adapterHooksOf(machine);
+  if (hooks === undefined) return null;
+  const versions = hooks.versions?.all ?? [0];
+  const { hardState, log } = found;
+  const commit = Math.min(O.toNullable(hardState)?.commit ?? 0, log.last.index);
+  let inForce = record.machineVersion ?? 0;
+  const needed = new Set<number>();
+  for (let index = Math.max(applied + 1, log.first); index <= commit; index++) {
+    const entry = log.at(index);
+    const change = switchIn(entry);
+    if (change !== undefined) needed.add(change.from).add(inForce = change.to);
+    else if (!needed.has(inForce) && entry.type === "normal" && commandIn(entry.data) !== null) needed.add(inForce);
+  }
+  const missing = [...needed].find((version) => !versions.includes(version));
+  if (missing !== undefined) return describeMissingVersion(missing, versions);
+  const newest = newestOf({ versions });
+  // The node may have applied a switch whose commit it has not stored.
+  const hasSwitched = inForce === newest || (log.last.index > commit && switchesTo(found, commit, newest));
+  if (hooks.versions === undefined || hasSwitched || appVersion < newest) return null;
+  return `The cluster has already run \`appVersion\` ${appVersion}. Give the machine a higher \`version\`.`;
+}
+
+function switchesTo({ log }: Found, commit: number, version: number): boolean {
+  return switchesIn(log, commit + 1, Infinity).some(({ to }) => to === version);
+}

@@ -1,0 +1,28 @@
+// Rolls the versions of a machine of `defineMachine` out while the faults strike: node by node, with rollbacks.
+import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
+
+/** Resolves when every host runs the newest version, at the latest when the faults end. */
+export async function rollOut(world: FaultyWorld, versions: readonly number[]): Promise<void> {
+  const random = world.chance("rollout");
+  const { clock, plan } = world;
+  const deploy = async (host: SimulatedHost, version: number): Promise<void> => {
+    // Each version takes about two steps for each host, and the last third of the run is left to the newest one.
+    const stepMs = plan.ms / (3 * world.hosts.length * (versions.length - 1));
+    await world.sleep(Math.max(0, Math.min(2 * random.next() * stepMs, plan.ms - clock.now())));
+    if (world.failed || host.gone) return;
+    world.tell(`Node ${host.id} gets version ${version} of the machine.`);
+    await host.deploy(version);
+  };
+  for (const [i, version] of versions.slice(1).entries()) {
+    const outdated = (): readonly SimulatedHost[] => world.hosts.filter((host) => !host.gone && host.release < version);
+    for (let hosts = outdated(); hosts.length > 0 && !world.failed; hosts = outdated()) {
+      const host = hosts[Math.floor(random.next() * hosts.length)];
+      await deploy(host, version);
+      // A rollback is safe while another member has yet to get the version.
+      const isSafe = hosts.some((other) =>
+        other !== host && !other.gone && world.configuration?.members.includes(other.id)
+      );
+      if (isSafe && clock.now() < plan.ms && random.next() < 0.3) await deploy(host, versions[i]);
+    }
+  }
+}
