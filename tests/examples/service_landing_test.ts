@@ -1,5 +1,5 @@
 // Compiles the programs of docs/guides/service.md, and runs them as real processes.
-import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
@@ -59,7 +59,10 @@ landingTest(
       await start(id, "server2.ts");
     }
     let opened = 0;
-    await waitFor("the switch", async () => (await get(1, await post(1, "/open?seconds=600", `open ${++opened}`))).price === 10);
+    await waitFor(
+      "the switch",
+      async () => (await get(1, await post(1, "/open?seconds=600", `open ${++opened}`))).price === 10,
+    );
     await post(1, bidOn(lot, 20));
     for (const id of IDS) assertEquals((await get(id, lot)).price, 20);
 
@@ -95,30 +98,33 @@ landingTest(
   },
 );
 
-landingTest("the service guide's mistake stops the nodes, fails its test, and is repaired with the printed variable", async () => {
-  const { clients, cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
-    server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the waits
-  );
-  const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);
-  // The nodes may apply a command in the same millisecond, but not at the same moment of their own lives.
-  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct.replace("command.time +", "Date.now() + performance.now() +"));
-  const servers = await Promise.all(IDS.map((id) => launch(id, "server.ts")));
-  const lot = await retry(clients[0], "/open?seconds=600", { method: "POST", headers: { "idempotency-key": "open" } });
-  for (const server of servers) assertEquals((await server.exited).code, 1);
-  await succeed(cwd, "cp", "-r", "data/1", "incident");
-  for (const output of await runTests(cwd, "incident_test.ts", 1)) {
-    assertMatch(output, /fails at entry \d+, \{type: "open".*\.endsAt is .*apply reads the clock with Date\.now/s);
-  }
-  Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
-  await runTests(cwd, "incident_test.ts", 0);
+landingTest(
+  "the service guide's mistake stops the nodes, fails its test, and is repaired with the printed variable",
+  async () => {
+    const { clients, cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
+      server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the waits
+    );
+    const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);
+    // The nodes may apply a command in the same millisecond, but not at the same moment of their own lives.
+    Deno.writeTextFileSync(`${cwd}/auction.ts`, correct.replace("command.time +", "Date.now() + performance.now() +"));
+    const servers = await Promise.all(IDS.map((id) => launch(id, "server.ts")));
+    const lot = await post(1, "/open?seconds=600", "open");
+    for (const server of servers) assertEquals((await server.exited).code, 1);
+    await succeed(cwd, "cp", "-r", "data/1", "incident");
+    for (const output of await runTests(cwd, "incident_test.ts", 1)) {
+      assertMatch(output, /fails at entry \d+, \{type: "open".*\.endsAt is .*apply reads the clock with Date\.now/s);
+    }
+    Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
+    await runTests(cwd, "incident_test.ts", 0);
 
-  assertEquals((await (await launch(1, "server.ts")).exited).code, 1);
-  const [, value] = /restart all nodes with RAFTFOLD_KEEP_STATE=(\S+)/.exec(logs[1].join("\n")) ?? [];
-  await Promise.all(IDS.map((id) => start(id, "server.ts", { RAFTFOLD_KEEP_STATE: value })));
-  assertEquals(await post(1, "/open?seconds=600", "open"), lot);
-  for (const id of IDS) assertEquals(await get(id, lot), await get(1, lot));
-  await Promise.all(IDS.map(stop));
-});
+    assertEquals((await (await launch(1, "server.ts")).exited).code, 1);
+    const [, value] = /restart all nodes with RAFTFOLD_KEEP_STATE=(\S+)/.exec(logs[1].join("\n")) ?? [];
+    await Promise.all(IDS.map((id) => start(id, "server.ts", { RAFTFOLD_KEEP_STATE: value })));
+    assertEquals(await post(1, "/open?seconds=600", "open"), lot);
+    for (const id of IDS) assertEquals(await get(id, lot), await get(1, lot));
+    await Promise.all(IDS.map(stop));
+  },
+);
 
 // nginx has no `--version`, which `find` needs.
 const hasNginx = runsReleaseTests && await runProcess("nginx", ["-v"]).then(({ success }) => success, () => false);

@@ -179,7 +179,9 @@ async function chooseStart(snapshots: readonly OpenSnapshot[], stored: StoredLog
     return null;
   };
   const isContinued = ({ at }: OpenSnapshot): boolean => log.matches(at.index, at.term);
-  const continued = await readFirstIntact(snapshots.filter(isContinued));
+  const starts = snapshots.filter(isContinued);
+  const skipsNewest = stored.isSplit === true && (starts.length > 1 || log.snapshot.index === 0);
+  const continued = await readFirstIntact(starts.slice(skipsNewest ? 1 : 0));
   if (continued !== null) return { start: continued, log, damage };
   const others = snapshots.filter((snapshot) => !isContinued(snapshot));
   if (others.length > 0) damage.push(`The log does not continue ${others[0].path}.`);

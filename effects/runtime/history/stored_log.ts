@@ -5,6 +5,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import { decodeGuard } from "../../machine/marks/stored_marks.ts";
+import { loadMetadata } from "../node/state/metadata.ts";
 import { listSegments, readSegments, recoverLog } from "../storage/log/recover_log.ts";
 import { readSegmentHeader } from "../storage/log/segment.ts";
 import { folderOf } from "./read_only.ts";
@@ -13,12 +15,19 @@ export interface StoredLog {
   readonly log: Log;
   /** Why a node would refuse this log, or null if it is intact. */
   readonly damage: string | null;
+  /** Whether the node has stopped because no state had a majority. Its last snapshot then follows the faulty commands. */
+  readonly isSplit?: boolean;
 }
 
 /** `files` has the segments and the sync mark of the directory `path`, by name. */
 export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): StoredLog {
   const whole = recoverLog(folderOf(files, path));
-  if (E.isRight(whole)) return { log: O.isSome(whole.right) ? whole.right.value.log : Log.after(), damage: null };
+  if (E.isRight(whole)) {
+    if (O.isNone(whole.right)) return { log: Log.after(), damage: null };
+    const { log, peers } = whole.right.value;
+    const { verdict } = decodeGuard(loadMetadata({ hardState: O.none, identity: O.none, peers }).marks);
+    return { log, damage: null, isSplit: O.toNullable(verdict)?.type === "Split" };
+  }
   if (whole.left.type === "UnknownVersion") throw new BadInput(whole.left.message);
   const damage = whole.left.message;
   const folder = folderOf(new Map([...files].map(([name, bytes]) => [name, withFullSize(bytes)])), path);

@@ -82,7 +82,7 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
-    if (!snapshots.isReady) return;
+    if (!snapshots.isReady || applier.dispute !== null) return;
     this.#compactNow().catch((error) => snapshots.failed(error));
   }
 

@@ -40,7 +40,7 @@ interface MarksParts extends PeerParts {
     "checkReplay" | "corruption" | "dequeued" | "index" | "setDispute" | "suspendIfCorrupt"
   >;
   readonly disk: Pick<DiskWatch, "measure">;
-  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "make">;
+  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "keepsOlderFiles" | "make">;
 }
 
 const SUSPENDED = "This node serves no requests, because its state differs from that of its peers. See its log.";
@@ -179,6 +179,7 @@ export class Marks {
           break;
         case "TakeSnapshot":
           if (takesMarks(this.#guard)) logger.log("warn", `This node keeps its state, as ${KEEP_STATE} asks`);
+          else snapshots.keepsOlderFiles = true;
           await snapshots.make();
           break;
         case "ForgetReplies":

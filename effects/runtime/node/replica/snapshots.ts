@@ -86,6 +86,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   #lackedRoom = false;
   /** Why the last call of `make` has made no snapshot, unless there was no state to store. */
   failure: string | null = null;
+  /** Set for the last snapshot of a node that stops, so that `readHistory` still finds the commands before it. */
+  keepsOlderFiles = false;
   readonly #streams = new Map<StreamedSnapshot, OpenStream>();
   /** The stream that the reducer may send. A stream serves only one follower. */
   #spare: StreamedSnapshot | null = null;
@@ -571,6 +573,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   #removeOthers(): void {
+    if (this.keepsOlderFiles) return;
     const kept = [...this.#sending.values()];
     if (O.isSome(this.#latest)) kept.push(this.#latest.value);
     this.#parts.storage.keepSnapshots(kept);
