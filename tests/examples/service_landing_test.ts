@@ -93,7 +93,7 @@ landingTest(
     });
     await waitFor("the delivery", async () => sales.length >= 2 && (await get(3, 0)).unsent.length === 0);
     assertEquals(sales.slice(0, 2), [[`lot-${sold}`, 17], [`lot-${sold}`, 17]]);
-    assertEquals(sold in (await get(3, 0)).lots, false);
+    assertEquals((await get(3, 0)).lots[sold], undefined);
     await Promise.all(IDS.map(stop));
   },
 );
@@ -101,7 +101,7 @@ landingTest(
 landingTest(
   "the service guide's mistake stops the nodes, fails its test, and is repaired with the printed variable",
   async () => {
-    const { clients, cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
+    const { cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>
       server.replace("stateMachine: ", "integrityCheckMs: 1_200, $&") // shortens the waits
     );
     const correct = Deno.readTextFileSync(`${cwd}/auction.ts`);

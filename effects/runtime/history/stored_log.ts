@@ -24,7 +24,7 @@ export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): 
   const whole = recoverLog(folderOf(files, path));
   if (E.isRight(whole)) {
     if (O.isNone(whole.right)) return { log: Log.after(), damage: null };
-    const { log, peers } = whole.right.value;
+    const { log, replay: { peers } } = whole.right.value;
     const { verdict } = decodeGuard(loadMetadata({ hardState: O.none, identity: O.none, peers }).marks);
     return { log, damage: null, isSplit: O.toNullable(verdict)?.type === "Split" };
   }

@@ -19,7 +19,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
-import { type Switch } from "../../../../core/releases/rollout.ts";
+import type { Switch } from "../../../../core/releases/rollout.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../../../wire/configuration.ts";

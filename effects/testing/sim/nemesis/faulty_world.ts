@@ -20,7 +20,7 @@ export interface SimulatedHost extends FaultyHost, HostView {
   readonly raft:
     | Pick<
       RaftNode<never, unknown, never, unknown>,
-      "transferLeadership" | "changeMembers" | "compact" | "openSession" | "stopped"
+      "transferLeadership" | "changeMembers" | "compact" | "openSession" | "status" | "stopped"
     >
     | null;
   /** Whether the disk is too corrupt for the node to restart. */

@@ -5,24 +5,42 @@ import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 export async function rollOut(world: FaultyWorld, versions: readonly number[]): Promise<void> {
   const random = world.chance("rollout");
   const { clock, plan } = world;
-  const deploy = async (host: SimulatedHost, version: number): Promise<void> => {
+  const pause = (): Promise<void> => {
     // Each version takes about two steps for each host, and the last third of the run is left to the newest one.
     const stepMs = plan.ms / (3 * world.hosts.length * (versions.length - 1));
-    await world.sleep(Math.max(0, Math.min(2 * random.next() * stepMs, plan.ms - clock.now())));
+    return world.sleep(Math.max(0, Math.min(2 * random.next() * stepMs, plan.ms - clock.now())));
+  };
+  const deploy = async (host: SimulatedHost, version: number): Promise<void> => {
     if (world.failed || host.gone) return;
     world.tell(`Node ${host.id} gets version ${version} of the machine.`);
     await host.deploy(version);
   };
   for (const [i, version] of versions.slice(1).entries()) {
     const outdated = (): readonly SimulatedHost[] => world.hosts.filter((host) => !host.gone && host.release < version);
+    // A node that joins later may not have connected yet, and then holds no switch back.
+    const awaited = new Set(outdated().filter(({ id }) => id <= plan.nodes));
     for (let hosts = outdated(); hosts.length > 0 && !world.failed; hosts = outdated()) {
       const host = hosts[Math.floor(random.next() * hosts.length)];
+      await pause();
+      requireNoSwitch(world, version, awaited);
+      awaited.delete(host);
       await deploy(host, version);
       // A rollback is safe while another member has yet to get the version.
       const isSafe = hosts.some((other) =>
         other !== host && !other.gone && world.configuration?.members.includes(other.id)
       );
-      if (isSafe && clock.now() < plan.ms && random.next() < 0.3) await deploy(host, versions[i]);
+      if (isSafe && clock.now() < plan.ms && random.next() < 0.3) await pause().then(() => deploy(host, versions[i]));
     }
   }
+}
+
+/** `awaited` are hosts that have never run `version`. */
+function requireNoSwitch(world: FaultyWorld, version: number, awaited: ReadonlySet<SimulatedHost>): void {
+  const member = [...awaited].find(({ gone, id }) => !gone && world.configuration?.members.includes(id));
+  const switched = world.hosts.find(({ raft }) => (raft?.status().machine?.version ?? 0) >= version);
+  if (member === undefined || switched === undefined) return;
+  world.fail(
+    "The machine switches",
+    `node ${switched.id} has switched to version ${version} before node ${member.id} got it`,
+  );
 }

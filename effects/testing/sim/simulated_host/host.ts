@@ -215,6 +215,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
   #upgradesIfTooLate(message: string): boolean {
     const next = this.versions.find((version) => version > this.release);
+    // deno-lint-ignore sentences/no-reading -- the simulated operator has only the message of the stopped process
     if (next === undefined || !message.includes(TOO_LATE)) return false;
     this.#environment.tell(`Node ${this.id} is refused, and gets version ${next} of the machine: ${message}`);
     this.release = next;

@@ -156,7 +156,7 @@ table("what wakes the decision of an idle node", wakes, [
 
 function reported(change: Change): unknown {
   const parts = changed(change);
-  const leadership = new Leadership(parts as never);
+  const leadership = new Leadership({ ...parts, awaitsChosenState: () => false } as never);
   leadership.tick(START);
   leadership.report();
   return parts.stepped.map((message) => difference({ type: "OwnStatus", ...follower().election.status }, message));

@@ -7,6 +7,11 @@ function caughtInMarks(test: string, subject: string): ReturnType<typeof caughtB
   return { area: "shell", detector: { by: "tests", file, filter: test }, expected: [test] };
 }
 
+function caughtInReleases(test: string, subject: string): ReturnType<typeof caughtBy> {
+  const file = `tests/runtime/node/releases/${subject}_landing_test.ts`;
+  return { area: "shell", detector: { by: "tests", file, filter: test }, expected: [test] };
+}
+
 export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-shares-replies",
@@ -28,8 +33,7 @@ export const MACHINES: readonly Mutant[] = [
     name: "simulator-drops-marks",
     description: "The simulator's wrapper of a machine hides its hash, so no mark is compared.",
     file: "effects/testing/sim/checks/replicas.ts",
-    find:
-      "[ADAPTER_HOOKS]: hooks && { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false, copy, versions }",
+    find: "snapshotMethods: undefined, ",
     replace: "",
     ...caughtInMarks("simulate compares marks", "simulation"),
   },
@@ -64,6 +68,38 @@ export const MACHINES: readonly Mutant[] = [
     find: "    this.#discardFirstEntry();\n",
     replace: "",
     ...caughtInMarks("the way out of a changed rule", "recipes"),
+  },
+  {
+    name: "snapshot-lacks-machine-version",
+    description: "A node decodes a snapshot with the rules of the oldest version.",
+    file: "effects/runtime/node/state/system_state.ts",
+    find: "writeUpdate(writer, { ...this.cluster, addresses: undefined });",
+    replace: "writeUpdate(writer, { ...this.cluster, addresses: undefined, machineVersion: undefined });",
+    ...caughtInReleases("rollouts with rollbacks", "simulation"),
+  },
+  {
+    name: "switch-awaits-no-member",
+    description: "The leader switches as soon as any member has the release.",
+    file: "core/releases/rollout.ts",
+    find: "...joining].every(",
+    replace: "...joining].some(",
+    ...caughtInReleases("rollouts with rollbacks", "simulation"),
+  },
+  {
+    name: "switch-ignores-its-trial",
+    description: "The leader proposes a switch whose `migrate` has failed.",
+    file: "effects/machine/adapter/staged_machine.ts",
+    find: "    runs[0].requireSameAs(runs[1], this.#linkOf(to));\n",
+    replace: "",
+    ...caughtInReleases("simulate fails a migrate", "simulation"),
+  },
+  {
+    name: "new-command-reaches-old-rules",
+    description: "A command that only the new version knows enters the log before the switch.",
+    file: "effects/machine/adapter/staged_machine.ts",
+    find: "if (this.isNewest) return false;",
+    replace: "if (!this.#isUnborn) return false;",
+    ...caughtInReleases("rollouts with rollbacks", "simulation"),
   },
   {
     name: "check-machine-takes-uncommitted-entries",
