@@ -34,7 +34,7 @@ export function afterTick(schedule: HostSchedule, applied: number, now: number):
 
 /** Whether to mark the entry that has just been applied. */
 export function isDueAtEntry({ last, periodMs, stride }: HostSchedule, index: number, now: number): boolean {
-  return index % stride === 0 && now - last.at >= MIN_GAP_PERIODS * periodMs;
+  return index > 0 && index % stride === 0 && now - last.at >= MIN_GAP_PERIODS * periodMs;
 }
 
 /** Whether to mark the last applied entry at a tick, because all members of an idle cluster are at that entry. */

@@ -36,6 +36,11 @@ Deno.test({
 
     const firstTabs = [await openTab(1, true), await openTab(2, true)];
     for (const command of "abcdef") await write(firstTabs, command);
+    for (const tab of firstTabs) {
+      // A host that has not heard from every member postpones its first snapshot.
+      await waitFor("a snapshot", () => tab.evaluate<boolean>('node.host.node.snapshot._tag === "Some"'));
+      await tab.evaluate("node.host.takeSnapshot()");
+    }
     for (const tab of firstTabs) await tab.close();
 
     // Node 3 is new, so it learns the first commands from a snapshot that one of the others has stored.

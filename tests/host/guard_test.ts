@@ -49,6 +49,14 @@ Deno.test("guard: a faulty decode is caught at the snapshot's own index", async 
   assertMatch(cluster.stops.get(1)!, /loading the snapshot at index 2/);
 });
 
+Deno.test("guard: a host without entries has no mark, so its initial state may change", async () => {
+  await using cluster = new GuardCluster();
+  await cluster.deploy(1, OLD);
+  await cluster.clock.advance(10_000);
+  assert(await cluster.deploy(1, { ...OLD, initial: "other" }), cluster.stops.get(1));
+  assertEquals(cluster.writes.map(({ write }) => write.hardState.marks).join(""), "");
+});
+
 Deno.test("guard: a busy host marks common indexes, so a kill does not hide a changed rule", async () => {
   await using cluster = await new GuardCluster().begin();
   for (let i = 0; i < 100; i++) {
