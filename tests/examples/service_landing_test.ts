@@ -5,7 +5,7 @@ import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
 import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
-import { bundleForNode, CONFIG, hasNode, IDS, retry, serviceCluster, succeed } from "./service_cluster.ts";
+import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
 
 const bidOn = (lot: number, amount: unknown): string => `/bid?lot=${lot}&bidder=ann&amount=${amount}`;

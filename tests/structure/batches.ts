@@ -11,10 +11,10 @@ const ROOT = new URL("../../", import.meta.url).href;
 /** With all iterations, the tests take much longer than loading them does. */
 const MAX_BATCH_FILES = isFullRun ? 10 : 40;
 
-/** The paths of all test files from the project's root, except for the frozen manuals, which other test files load. */
+/** The paths of all test files from the project's root. */
 export async function listTestFiles(): Promise<readonly string[]> {
   return (await listFiles(new URL("tests/", ROOT))).map((url) => url.slice(ROOT.length))
-    .filter((path) => /_test\.tsx?$/.test(path) && !path.startsWith("tests/compat/manual/"));
+    .filter((path) => /_test\.tsx?$/.test(path));
 }
 
 /** A file with a tier in its name is slow by itself, and may not tolerate other files in its isolate. */

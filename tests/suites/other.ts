@@ -22,6 +22,7 @@ import "../base/problem_test.ts";
 import "../base/realm_test.ts";
 import "../bench_peers/cluster_test.ts";
 import "../bench_peers/report_test.ts";
+import "../deploy/compose_build_test.ts";
 import "../examples/client_test.ts";
 import "../examples/counter_test.ts";
 import "../examples/cron_test.ts";

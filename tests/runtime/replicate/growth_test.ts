@@ -3,7 +3,8 @@ import { assertEquals, assertGreater, assertRejects, assertStringIncludes } from
 import * as raft from "../../../mod.ts";
 import { PROGRAM_COMMANDS } from "../../../effects/runtime/replicate/own_commands.ts";
 import { loadRelease } from "../../compat/features/release.ts";
-import { addressOf, IDS, range, right, World } from "../../compat/manual/ec0f4964/world.ts";
+import { addressOf, IDS, range, World } from "./process_world.ts";
+import { right } from "../../support/either.ts";
 import { RELEASES } from "../../compat/releases.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -17,10 +18,6 @@ class Processes extends World {
   readonly fences: number[] = [];
   readonly running = new Set<number>();
   #release: Pick<typeof raft, "replicate" | "runOnLeader"> = raft;
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
 
   options(n: number, size: number, more: object = {}) {
     return { ...this.member(n, size), address: addressOf(n), ...more };

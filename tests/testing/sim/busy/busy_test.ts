@@ -6,8 +6,9 @@ import { times } from "../../../support/times.ts";
 import { Sweep } from "../processes/sweep.ts";
 import { EPISODE_NAMES, runBusy } from "./busy.ts";
 import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
-import { idle } from "../../../compat/manual/247f0fe0/world.ts";
-import { Machine } from "../../../compat/manual/247f0fe0/machine.ts";
+import { replicate } from "../../../../mod.ts";
+import { IDS } from "../../../runtime/replicate/process_world.ts";
+import { SocketWorld } from "../../../runtime/replicate/socket_world.ts";
 
 const OPTIONS: BusyOptions = {
   size: 3,
@@ -100,12 +101,18 @@ landingTest("a preferred process waits five long timeouts", async () => {
 });
 
 releaseTest("a leader that lacks the job does not keep it waiting for five long timeouts", async () => {
-  await using w = new Machine();
-  const stores = await w.three(undefined, () => ({ electionMs: 10_000, requestTimeoutMs: 60_000 }));
+  await using w = new SocketWorld();
+  const start = (id: number, job?: () => void) =>
+    replicate({ ...w.member(id), electionMs: 10_000, requestTimeoutMs: 60_000 }, (state) => state, 0, job);
+  const stores = await w.all(IDS.map((id) => start(id)));
+  for (const store of stores) await w.own(store);
+  await w.all(stores.map((store) => store.read()));
   const follower = stores.find(({ isLeader }) => !isLeader)!;
   await w.wait(follower.close());
-  await w.store(follower.node.id, idle, { electionMs: 10_000 });
-  assertEquals((await w.run(1, 15_000)).id, follower.node.id);
+  let runs = 0;
+  await w.own(start(follower.node.id, () => void runs++));
+  await w.until(() => runs > 0, 15_000);
+  assertEquals(runs, 1);
 });
 
 landingTest("a long timeout does not hide a slow network, even after blocks", async () => {

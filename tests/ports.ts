@@ -1,2 +1,0 @@
-// The frozen programs in `compat/` import this path.
-export { freeAddresses } from "./support/ports.ts";
