@@ -124,7 +124,7 @@
  * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
  *
  * `etcd_quirks.ts` lets old recordings replay, and `arguments/` checks options, also for the shells. The
- * directories `forming/`, `leadership/`, `disk/` and `marks/` are not part of `step`: they hold the pure decisions of a
+ * directories `forming/`, `leadership/`, `disk/`, `marks/` and `releases/` are not part of `step`: they hold the pure decisions of a
  * running node about who is a member, who should lead, what a disk allows and whether its history has changed. `writes/`
  * decides about writes that wait or come too late, and `host/` holds the decisions of `startHost`.
  *

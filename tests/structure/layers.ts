@@ -55,6 +55,7 @@ const RUNTIME_LAYERS = [
   "node/peers/",
   "node/replica/",
   "node/requests/",
+  "node/releases/",
   "node/leadership/",
   "node/forming/",
   "node/admin/",

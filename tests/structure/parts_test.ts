@@ -43,7 +43,7 @@ describe("the comment of core/mod.ts", { ignore: !isGranted("read") }, () => {
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
   it("gives the size of each part", LANDING, async () => {
     const rows = [...read("docs/maintainers/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];
-    assertEquals(rows.length, 9);
+    assertEquals(rows.length, 12);
     for (const [, directory, glob, stated] of rows) {
       const base = new URL(directory, ROOT);
       const matches = (path: string) =>

@@ -12,7 +12,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { HISTORY_OPTIONS } from "../node/contract/option_table.ts";
-import { switchIn } from "../node/releases/switch_entries.ts";
+import { switchIn } from "../node/state/switch_entries.ts";
 import { ApplyBatch } from "../node/replica/apply_batch.ts";
 import { readRecords, SystemState } from "../node/state/system_state.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";

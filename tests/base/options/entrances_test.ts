@@ -1,5 +1,14 @@
 // Every entrance and request refuses a misspelled or mistyped option, before it creates or proposes anything.
-import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertGreater,
+  assertNotMatch,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+  fail,
+} from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
@@ -70,7 +79,7 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
       const started = await world.run(start(world, { logger }));
       await world.clock.advance(3_000);
       await world.run(started.close());
-      assert(lines > 0);
+      assertGreater(lines, 0);
     }
   });
 }
@@ -130,7 +139,7 @@ Deno.test("a refusal never quotes a token, a password or a key, however short", 
     () => connect({ nodes: [], codec, token: 2222 as never }),
     () => raft.tcpTransport({ listen, tls: "hunter2" as never }),
   ];
-  for (const call of calls) assert(!/2/.test(assertThrows(call, TypeError).message));
+  for (const call of calls) assertNotMatch(assertThrows(call, TypeError).message, /2/);
 });
 
 const REQUEST_MISTAKES: readonly (readonly [unknown, string])[] = [
@@ -146,7 +155,7 @@ Deno.test("a request of a node, a session or a client is rejected for an invalid
   const { options, run } = simulatedWorld(1);
   const node = await run(raft.startNode({ ...options(1), cluster: { 1: "n1:1" }, stateMachine: counter() }));
   const session = right(await run(node.openSession()));
-  const client = connect({ nodes: ["http://127.0.0.1:1"], codec, fetch: () => assert(false) as never });
+  const client = connect({ nodes: ["http://127.0.0.1:1"], codec, fetch: () => fail("A request was sent.") });
   const requests: readonly ((options: never) => Promise<E.Either<object, unknown>>)[] = [
     (options) => node.propose(1, options),
     (options) => node.read(undefined as never, options),

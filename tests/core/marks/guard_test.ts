@@ -98,7 +98,7 @@ landingTest(
             assertEquals(found, expected, `node ${guard.id} of ${known}, ${cluster.voters}`);
           }
           // What a node does not know never stops a state that has a majority.
-          assert(majorityOf(states, cluster.voters) !== own || found[1] === "Serving");
+          assert(majorityOf(states, cluster.voters) !== own || found[1] === "Serving", states);
           seen.add(found[0]);
         }
       }
@@ -159,7 +159,7 @@ landingTest("the printed choice gives every node the chosen state, in whichever 
           assertEquals(found, [], `${cluster.states}, ${chosen}, ${order}`);
         }
         // A variable that stays set copies nothing again.
-        assert(guards.every((guard) => restart(guard, choice)[0].standing.type === "Checking"));
+        assert(guards.every((guard) => restart(guard, choice)[0].standing.type === "Checking"), cluster.states);
         runs++;
       }
     }
@@ -189,7 +189,7 @@ Deno.test("a choice passes one error of one node in one cluster", () => {
   const failing = (hash: string, choice?: Choice, cluster = START.cluster) =>
     after(startGuard(storing(mark(5, { hash })), { ...START, cluster, choice: O.fromNullable(choice) }), checked("x"));
   const [guard] = failing("a");
-  assert(guard.standing.type === "Refused");
+  assert(guard.standing.type === "Refused", guard.standing.type);
   const choice = { node: 1, code: codeFor(guard, guard.standing.refusal) };
   assertEquals(parseChoice(formatChoice(choice)), O.some(choice));
   assertEquals([failing("a", choice), failing("b", choice), failing("a", choice, "other")].map(outcome), [

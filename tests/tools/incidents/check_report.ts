@@ -1,7 +1,6 @@
 // Checks the first paragraph of `explain` against the injected fault: it must name the nodes, the cause and the time,
 // and no other cause.
 //
-// deno-lint-ignore-file sentences/no-reading -- the wording that another process prints is what this file tests
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../../effects/runtime/findings/finding.ts";
 import type { ExpectedFinding } from "./expected_finding.ts";

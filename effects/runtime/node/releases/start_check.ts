@@ -6,7 +6,7 @@ import { describeMissingVersion } from "../../../machine/versions/chain.ts";
 import type { Found } from "../../storage/storage.ts";
 import { commandIn } from "../requests/change_history.ts";
 import type { ClusterRecord } from "../state/cluster_record.ts";
-import { switchesIn, switchIn } from "./switch_entries.ts";
+import { switchesIn, switchIn } from "../state/switch_entries.ts";
 
 export interface RecoveredData {
   readonly found: Found;

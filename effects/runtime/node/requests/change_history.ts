@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, isConfChange } from "../../../../core/entry.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
-import { switchIn } from "../releases/switch_entries.ts";
+import { switchIn } from "../state/switch_entries.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
 import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";

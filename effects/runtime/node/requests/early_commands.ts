@@ -10,7 +10,6 @@ import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
-import type { Releases } from "../releases/releases.ts";
 import type { Reads } from "./reads.ts";
 import type { Requests } from "./requests.ts";
 import type { WriteQueue } from "./write_queue.ts";
@@ -20,7 +19,7 @@ interface EarlyParts<Command, Reply> extends NodeContext {
   readonly cluster: Pick<ClusterGuard, "mayPropose">;
   readonly queue: Pick<WriteQueue<Command, Reply>, "addCommand">;
   readonly reads: () => Pick<Reads, "ready">;
-  readonly releases: Pick<Releases, "isSwitchDue"> | undefined;
+  readonly releases: { readonly isSwitchDue: boolean } | undefined;
   readonly requests: Requests;
 }
 

@@ -10,7 +10,6 @@ import { isInstance } from "../../../base/realm.ts";
 import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
 import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
-import type { Releases } from "../releases/releases.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
@@ -34,7 +33,7 @@ export interface SessionRequestOptions extends RequestOptions {
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly applier: Pick<ApplyProgress, "dispute">;
-  readonly releases: Pick<Releases, "whyNotReleased"> | undefined;
+  readonly releases: { whyNotReleased(command: unknown): string | null } | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
   readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;

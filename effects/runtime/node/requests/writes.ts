@@ -38,15 +38,14 @@ import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
-import type { Releases } from "../releases/releases.ts";
-import { switchesIn } from "../releases/switch_entries.ts";
+import { switchesIn } from "../state/switch_entries.ts";
 import type { Requests } from "./requests.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { Stamping } from "./time.ts";
 import { emptyIfUndecodable, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 
 interface WritesParts<Command, Reply> extends NodeContext {
-  readonly releases: Pick<Releases, "holdsCommands"> | undefined;
+  readonly releases: { holdsCommands(): boolean } | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;

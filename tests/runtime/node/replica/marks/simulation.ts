@@ -4,7 +4,7 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { isDeepStrictEqual } from "node:util";
-import { type MarkKind } from "../../../../../core/marks/mark.ts";
+import type { MarkKind } from "../../../../../core/marks/mark.ts";
 import * as raft from "../../../../../effects/mod.ts";
 import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/machine/adapter_hooks.ts";
 import { right } from "../../../../support/either.ts";

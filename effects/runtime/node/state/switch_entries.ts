@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import { type MachineSwitch, recordUpdateIn } from "../state/cluster_record.ts";
+import { type MachineSwitch, recordUpdateIn } from "./cluster_record.ts";
 
 export function switchIn(entry: Entry): MachineSwitch | undefined {
   const change = isConfChange(entry) ? decodeConfChange(entry) : null;
