@@ -39,8 +39,11 @@ export interface MachineVersions {
   reset(version: number): void;
   /** Migrates the state. No query or command may overlap with this. */
   switchTo(change: Switch & { readonly time: number }): Promise<void>;
-  /** Rejects if `migrate` fails on a copy of the state, or is not deterministic. Captures the state before it returns. */
-  trySwitch(to: number, time: number): Promise<void>;
+  /**
+   * Rejects if `migrate` fails on a copy of the state, or is not deterministic. Resolves with the time for which it has passed,
+   * which is that of an earlier trial if the state is still the same.
+   */
+  trySwitch(to: number, time: number): Promise<number>;
   /** The codec with which the version in force decodes commands. */
   codec(): Codec<unknown>;
   /** Whether only the newest version knows this command. */

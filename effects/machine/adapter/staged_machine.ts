@@ -1,6 +1,7 @@
 // The state of a machine under `stateMachineOf`, together with the version that it belongs to. A machine without a version
 // has a single stage.
 import type { Bytes } from "../../../core/entry.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { MachineVersions, RunningNodeHooks } from "../adapter_hooks.ts";
 import type { Environment } from "../check/environment.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
@@ -30,6 +31,8 @@ export class StagedMachine implements MachineVersions {
   #isUnborn = false;
   /** A migrated copy of the state for reads, until the next command. */
   #view: { readonly time: number; readonly replica: MachineReplica } | null = null;
+  /** The last trial, until the next command. */
+  #trial: { readonly to: number; readonly passedAt: Promise<number> } | null = null;
 
   constructor(chain: readonly Link[]) {
     this.#chain = chain;
@@ -61,7 +64,7 @@ export class StagedMachine implements MachineVersions {
 
   /** Call before the state changes. */
   beforeCommand(): void {
-    this.#view = null;
+    this.#view = this.#trial = null;
     this.stage.snapshots.finishReading();
   }
 
@@ -90,19 +93,13 @@ export class StagedMachine implements MachineVersions {
     this.beforeCommand();
     // The founder of a new cluster may have had fewer old versions than this program.
     const start = this.stage.link === first ? this.stage : this.#newStage(first);
-    this.#enter(await this.#migrate(start, last.version, time));
+    this.#enter(await this.#decodeMigrated(last, await this.#migrate(start, last, time)));
   }
 
-  async trySwitch(to: number, time: number): Promise<void> {
-    const { link, snapshots } = this.stage;
-    const chunks = await chunksOf(snapshots.take(this.node));
-    const runs = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
-    for (const run of runs) {
-      const migrated = await this.#migrate(await this.#restored(link, chunks), to, time, run.environment);
-      await this.node?.newSlice().pause();
-      run.ended(migrated.replica.state);
-    }
-    runs[0].requireSameAs(runs[1], this.#linkOf(to));
+  /** A slow `migrate` may cost a leader its office. Without the stored result, no leader would ever finish its trial. */
+  trySwitch(to: number, time: number): Promise<number> {
+    if (this.#trial?.to !== to) this.#trial = { to, passedAt: this.#try(this.#linkOf(to), time).then(() => time) };
+    return this.#trial.passedAt;
   }
 
   codec(): Codec<unknown> {
@@ -120,7 +117,7 @@ export class StagedMachine implements MachineVersions {
 
   /** An unborn machine has no state yet, and its snapshot is empty. */
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
-    this.#view = null;
+    this.#view = this.#trial = null;
     if (!this.#isUnborn) return await this.stage.snapshots.restore(chunks, this.node);
     for await (const chunk of chunks) if (chunk.length > 0) this.#refuse(0);
   }
@@ -129,18 +126,39 @@ export class StagedMachine implements MachineVersions {
     if (!this.#isUnborn) yield* this.stage.snapshots.take(this.node);
   }
 
-  async #migrate(start: Stage, to: number, time: number, environment?: Environment): Promise<Stage> {
-    let stage = start;
-    for (const link of this.#linksAfter(start.link.version, to)) {
-      try {
-        await this.node?.newSlice().pause();
-        const { snapshots } = this.#newStage(link, [callMigrate(link, stage.replica.state, time, environment)]);
-        stage = await this.#restored(link, await chunksOf(snapshots.take(this.node)));
-      } catch (cause) {
-        throw migrationFailure(link, cause);
-      }
+  async #try(last: Link, time: number): Promise<void> {
+    const { link, snapshots } = this.stage;
+    const old = await chunksOf(snapshots.take(this.node));
+    const [first, second] = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
+    const encoded = await this.#migrate(await this.#restored(link, old), last, time, first.environment);
+    const again = await this.#migrate(await this.#restored(link, old), last, time, second.environment);
+    const { replica } = await this.#decodeMigrated(last, encoded);
+    if (encoded.length === again.length && encoded.every((chunk, i) => equalBytes(chunk, again[i]))) return;
+    // A `stateCodec` may write other bytes for the same state.
+    first.ended(replica.state);
+    second.ended((await this.#decodeMigrated(last, again)).replica.state);
+    first.requireSameAs(second, last);
+  }
+
+  /** Returns the encoded state of the version `last`. */
+  async #migrate(start: Stage, last: Link, time: number, environment?: Environment): Promise<readonly Bytes[]> {
+    const [link = last] = this.#linksAfter(start.link.version, last.version);
+    let encoded: readonly Bytes[];
+    try {
+      await this.node?.newSlice().pause();
+      const { state } = start.replica;
+      const migrated = link === start.link ? state : callMigrate(link, state, time, environment);
+      encoded = await chunksOf(this.#newStage(link, [migrated]).snapshots.take(this.node));
+    } catch (cause) {
+      throw migrationFailure(link, cause);
     }
-    return stage;
+    return link === last
+      ? encoded
+      : await this.#migrate(await this.#decodeMigrated(link, encoded), last, time, environment);
+  }
+
+  #decodeMigrated(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
+    return this.#restored(link, chunks).catch((cause) => Promise.reject(migrationFailure(link, cause)));
   }
 
   async #restored(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
@@ -152,7 +170,7 @@ export class StagedMachine implements MachineVersions {
   #enter(stage: Stage): void {
     this.#stage = stage;
     this.#isUnborn = false;
-    this.#view = null;
+    this.#view = this.#trial = null;
   }
 
   /** Without `given`, the stage has the version's initial state. */

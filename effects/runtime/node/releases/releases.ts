@@ -167,8 +167,9 @@ export class Releases {
     const { clock, engine, logger, signal, system, time, versions } = this.#parts;
     const began = clock.now();
     // Log time stands still in an idle cluster.
-    this.#time = Math.max(system.time.now, Math.floor(time.best()));
-    const failure = await versions.trySwitch(to, this.#time).then(() => "", reasonOf);
+    const result = await versions.trySwitch(to, Math.max(system.time.now, Math.floor(time.best()))).catch(reasonOf);
+    const failure = typeof result === "string" ? result : "";
+    if (typeof result === "number" && trial === this.#trials) this.#time = result;
     if (signal.aborted) return;
     const now = clock.now();
     this.#switching = afterTrial(this.#switching, { trial, hasPassed: failure === "", durationMs: now - began, now });

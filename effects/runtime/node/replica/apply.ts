@@ -10,6 +10,7 @@ import { type Cancel, type Clock, TimeSlice } from "../../../base/clock/clock.ts
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
+import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
 import { type MachineSwitch, recordUpdateIn } from "../state/cluster_record.ts";
@@ -45,7 +46,7 @@ export type ApplyProgress = Pick<
 
 /** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
 export interface ApplyObserver<Command, Reply> {
-  /** Called before a batch that changes log time, while the state machine is still at the previous index. */
+  /** Called before a batch that changes log time, while the state machine and the sessions are still at the previous index. */
   timeAdvancing?(from: number, to: number): void;
   /** Called after each batch, before `applied` is called for its entries. */
   batchApplied?(batch: ApplyBatch<Command, Reply>): void;
@@ -327,7 +328,11 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   #nextBatch(): ApplyBatch<Command, Reply> {
-    const { machine, skip, system } = this.#parts;
+    const { machine, observer, skip, system } = this.#parts;
+    const { data } = this.#queue[this.#head];
+    const stamped = isStamped(data) ? readStamp(data) : null;
+    const time = stamped !== null && E.isRight(stamped) ? stamped.right.stamp.time : 0;
+    if (time > this.#time) observer.timeAdvancing?.(this.#time, time);
     const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
     while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
@@ -351,8 +356,7 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   #apply(batch: ApplyBatch<Command, Reply>): Promise<void> | null {
-    const { clock, machine, observer } = this.#parts;
-    if (batch.time !== this.#time) observer.timeAdvancing?.(this.#time, batch.time);
+    const { clock, machine } = this.#parts;
     const began = clock.now();
     // Even a timestamp that leaves log time unchanged counts: another replica may batch it with the next command.
     const needsEmptyBatch = machine.durability !== undefined ||

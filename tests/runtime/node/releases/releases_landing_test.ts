@@ -123,6 +123,27 @@ Deno.test("migrate gets the same current time on every node, and again in a repl
   for (const id of IDS) assertEquals(await billing.state(id), state);
 });
 
+Deno.test("a leader that loses its office during its trial does not repeat it, so a slow migrate still ends", async () => {
+  await using billing = await Billing.running(PLAIN);
+  await billing.send();
+  let trials = 0;
+  for (const id of IDS) {
+    const slow = (old: { balance: number }) => {
+      // To its peers, a node that blocks is cut off.
+      if (billing.node(id).status().role === "leader") {
+        trials++;
+        billing.network.partition([[id], IDS.filter((other) => other !== id)]);
+        billing.clock.after(4_000, () => billing.network.healAll());
+      }
+      return migrate(old);
+    };
+    await billing.deploy(raft.defineMachine({ ...RULES, version: 1, previous: PLAIN, migrate: slow }), [id]);
+  }
+  await billing.clock.advance(40_000);
+  assertEquals([await billing.send(), await billing.credits()], [20, Array(3).fill(9_970)]);
+  assertLessOrEqual(trials, 2 * IDS.length + 1);
+});
+
 Deno.test("a version may be skipped if the chain has it, and members with different releases wait", async () => {
   await using billing = await Billing.running(PLAIN);
   await billing.deploy(FIRST, [1]);

@@ -89,7 +89,7 @@ export const MACHINES: readonly Mutant[] = [
     name: "switch-ignores-its-trial",
     description: "The leader proposes a switch whose `migrate` has failed.",
     file: "effects/machine/adapter/staged_machine.ts",
-    find: "    runs[0].requireSameAs(runs[1], this.#linkOf(to));\n",
+    find: "    first.requireSameAs(second, last);\n",
     replace: "",
     ...caughtInReleases("simulate fails a migrate", "simulation"),
   },

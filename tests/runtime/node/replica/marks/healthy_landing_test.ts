@@ -41,6 +41,15 @@ Deno.test("a node stores its last marks, and the whole state's at a close", asyn
   assertEquals(marks[2], [applied, term, "full", marks[2][3], 7]);
 });
 
+Deno.test("a node that is killed under load keeps the replies for retries", async () => {
+  await using service = await Service.started(fee(2), {}, 1);
+  const propose = (n: number) => service.wait(service.node(1).propose(n, { idempotencyKey: `${n}` }));
+  for (let n = 0; n < 40; n++) await propose(n).then(() => service.clock.advance(300));
+  await service.kill(1);
+  await service.start(1, fee(2));
+  for (let n = 0; n < 40; n++) assertEquals(right(await propose(n)), null);
+});
+
 Deno.test("a node on a full disk stores no mark, and keeps running", async () => {
   await using service = await Service.started(fee(2), {}, 1);
   await service.write(3);

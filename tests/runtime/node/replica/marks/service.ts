@@ -69,6 +69,7 @@ export class Service implements AsyncDisposable {
   readonly nodes = new Map<number, ServiceNode>();
   readonly disks = new Map<number, raft.MemoryDisk>();
   readonly errors: LoggedError[] = [];
+  readonly warnings: string[] = [];
   /** The error of each node that has stopped by itself since its last start. */
   readonly refusals = new Map<number, string>();
   readonly random: raft.Random;
@@ -126,7 +127,10 @@ export class Service implements AsyncDisposable {
       clock: this.clock,
       random: raft.seededRandom(Math.floor(this.random.next() * 2 ** 30)),
       logger: {
-        log: (level, message, fields = {}) => void (level === "error" && this.errors.push({ id, message, fields })),
+        log: (level, message, fields = {}) => {
+          if (level === "error") this.errors.push({ id, message, fields });
+          if (level === "warn") this.warnings.push(message);
+        },
       },
       ...options,
     }));

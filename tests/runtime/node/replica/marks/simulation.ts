@@ -149,7 +149,9 @@ class Run {
     const { service } = this;
     const gapMs = this.pick([0, 100, PERIOD_MS / 3]);
     for (let count = this.pick([1, 4, 8]); count > 0 && service.alarms.length === 0; count--) {
-      await service.wait(service.node(this.pick(this.members)).propose(++service.written));
+      await service.wait(
+        service.node(this.pick(this.members)).propose(++service.written, { idempotencyKey: `${service.written}` }),
+      );
       await service.clock.advance(gapMs);
     }
   }
@@ -277,6 +279,11 @@ export async function simulateService(
   await run.deploy();
   await service.settle();
   assertEquals(service.alarms, [], `false alarms of seed ${seed} after ${run.events}`);
+  assertEquals(
+    service.warnings.filter((line) => line.includes("other replies")),
+    [],
+    `seed ${seed} after ${run.events}`,
+  );
   const stateAt = async (id: number) => JSON.parse(JSON.stringify(await service.state(id)));
   for (const id of run.members) assertEquals(await stateAt(id), await stateAt(1), `seed ${seed}`);
   const { rows } = await stateAt(1);
