@@ -155,3 +155,12 @@ Deno.test("an array whose indexes are times is hashed by its items", () => {
   assertEquals(hashOf(time, "a"), hashOf(time, "a"));
   assertEquals(new Set([hashOf(time, "a"), hashOf(time, "b"), hashOf(time + 1, "a"), null]).size, 4);
 });
+
+landingTest("a sample of a cycle reads no more values than that of a tree", () => {
+  let reads = 0;
+  const cycle = {};
+  const get = () => (reads++, cycle);
+  Object.defineProperties(cycle, { left: { get, enumerable: true }, right: { get, enumerable: true } });
+  assertNotEquals(hashValue(cycle, "sample", 1), null);
+  assertLess(reads, 500_000);
+});

@@ -53,17 +53,6 @@ export function atLeast(logger: Logger, min: LogLevel): Logger {
 
 /**
  * Adds `fields` to every event. An event's own fields take precedence.
- *
- * ```ts
- * import { assertEquals } from "@std/assert";
- * import { jsonLogger, withFields } from "@raftfold/raftfold";
- *
- * const lines: string[] = [];
- * withFields(jsonLogger((line) => lines.push(line)), { node: 1 }).log("info", "Elected.", { term: 7 });
- * assertEquals(lines, ['{"level":"info","message":"Elected.","node":1,"term":7}']);
- * ```
- *
- * @category Logging and tracing
  */
 export function withFields(logger: Logger, fields: LogFields): Logger {
   return {

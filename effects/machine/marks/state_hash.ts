@@ -174,6 +174,11 @@ class Walk {
     return this.#hashObject(value as Fields, budget, depth + 1);
   }
 
+  /** The budget of each member. The exact walk also pays for the collection, or it would follow a cycle to its full depth. */
+  #share(budget: number, sharers: number): number {
+    return (this.#isExact ? budget - 1 : budget) / sharers;
+  }
+
   /** A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth. */
   #checkTree(object: object, depth: number): void {
     const isCycle = depth > 0 && this.#path[depth >> 1] === object;
@@ -206,7 +211,11 @@ class Walk {
     for (const key of keys) sharers += Number(needsBudget(key)) + Number(needsBudget(map?.get(key)));
     let sum = 0;
     for (const key of keys) {
-      sum = sum + mix(this.hash(key, budget / sharers, depth), this.hash(map?.get(key), budget / sharers, depth)) | 0;
+      sum = sum +
+          mix(
+            this.hash(key, this.#share(budget, sharers), depth),
+            this.hash(map?.get(key), this.#share(budget, sharers), depth),
+          ) | 0;
     }
     return mix(mix(map === null ? TAG.set : TAG.map, collection.size), sum);
   }
@@ -232,7 +241,9 @@ class Walk {
     let sharers = 0;
     for (let i = first; i < items.length; i += stride) if (needsBudget(items[i])) sharers++;
     let hash = mix(TAG.array, items.length);
-    for (let i = first; i < items.length; i += stride) hash = mix(hash, this.hash(items[i], budget / sharers, depth));
+    for (let i = first; i < items.length; i += stride) {
+      hash = mix(hash, this.hash(items[i], this.#share(budget, sharers), depth));
+    }
     return hash;
   }
 
@@ -246,7 +257,9 @@ class Walk {
     let sum = 0; // A sum does not depend on the order of the keys.
     for (const key of keys) {
       const field = fields[key];
-      if (field !== undefined) sum = sum + mix(hashChars(key, 0, 1), this.hash(field, budget / sharers, depth)) | 0;
+      if (field !== undefined) {
+        sum = sum + mix(hashChars(key, 0, 1), this.hash(field, this.#share(budget, sharers), depth)) | 0;
+      }
     }
     return mix(TAG.object, sum);
   }
