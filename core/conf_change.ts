@@ -1,6 +1,6 @@
 // Configuration changes (§6): one voter at a time, or several through joint consensus.
 import type { Either } from "fp-ts/lib/Either.js";
-import { type Bytes, isWhole, type NodeId } from "./entry.ts";
+import { type Bytes, isWhole, NO_BYTES, type NodeId } from "./entry.ts";
 import {
   type Configuration,
   configuration,
@@ -83,7 +83,7 @@ export function leavesJoint(change: ConfChange): boolean {
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { changeConfiguration, NO_BYTES, ofVoters } from "@raftfold/raftfold/core";
+ * import { changeConfiguration, ofVoters } from "@raftfold/raftfold/core";
  *
  * const add4 = { transition: "auto", changes: [{ type: "addNode", id: 4 }], context: new Uint8Array() } as const;
  * const after = changeConfiguration(ofVoters(1, 2, 3), add4);

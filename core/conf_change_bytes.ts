@@ -8,7 +8,7 @@
 // An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Change, ChangeType, ConfChange, Transition } from "./conf_change.ts";
-import { type Bytes, type Proposal, proposal } from "./entry.ts";
+import { type Bytes, NO_BYTES, type Proposal, proposal } from "./entry.ts";
 import { E } from "./fp_ts.ts";
 
 const TYPES: readonly ChangeType[] = ["addNode", "removeNode", "updateNode", "addLearnerNode"];
@@ -28,7 +28,7 @@ export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValu
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { decodeConfChange, NO_BYTES, proposeConfChange } from "@raftfold/raftfold/core";
+ * import { decodeConfChange, proposeConfChange } from "@raftfold/raftfold/core";
  *
  * const change = { transition: "auto", changes: [{ type: "addNode", id: 4 }], context: new Uint8Array() } as const;
  * assertEquals(decodeConfChange(proposeConfChange(change)), E.right(change));
