@@ -114,6 +114,8 @@ export interface InternalSettings {
   readonly hasProgramQuery?: boolean;
   /** Whether a worker of `startJob` takes its directory over. See `takeOverAlone`. */
   readonly isTakeover?: boolean;
+  /** Lets a simulation reach this limit with little data. By default, it follows from the memory budget. */
+  readonly maxBacklogBytes?: number;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
   readonly monitor?: Monitor;
 }
@@ -140,7 +142,8 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const logger = countingLogger(settings.logger ?? defaultLogger, settings.clock ?? systemClock);
   const monitored = { ...settings, ...monitor?.settings };
   const appVersion = appVersionOf(settings);
-  const complete = completeSettings({ ...monitored, appVersion, logger, ...containObservers(monitored, logger) });
+  const filled = completeSettings({ ...monitored, appVersion, logger, ...containObservers(monitored, logger) });
+  const complete = { ...filled, maxBacklogBytes: internal.maxBacklogBytes ?? filled.maxBacklogBytes };
   const options = orThrow(pipe(
     checkSettings(complete),
     E.flatMap(() => E.tryCatch(readChoice, reasonOf)),

@@ -24,7 +24,8 @@ const SIDES: Readonly<Record<Exclude<Cause["type"], "recorded" | "continued">, r
   stop: ["", ""],
 };
 
-const VIEW_ADVICE = "If this part of the state may differ, such as a cache, leave it out with the option view.";
+const VIEW_ADVICE = "If this part of the state may differ, such as a cache, leave it out with the option view. " +
+  "Leave it out of the stateCodec too, or the nodes stop when they compare their states.";
 
 /** Most commands are shown whole, so that a reader can copy them into a test. */
 const MAX_COMMAND_CHARS = 300;

@@ -97,7 +97,9 @@ test("a replaced database is deleted only once a node has started", async () => 
   await whileAdvancing(clock, async () => {
     const store = await openSqlite(folder);
     const stateMachine = kvStateMachine(store);
-    await assertRejects(() => startNode({ ...settings, stateMachine, appVersion: -1 }));
+    await assertRejects(() =>
+      startNode({ ...settings, stateMachine, transport: { open: () => Promise.reject(new Error("No port.")) } })
+    );
     await store.restore(memoryStore().snapshot(), { index: 0, records: [] });
     await Array.fromAsync(store.snapshot());
     assertEquals(databasesIn(folder), ["pairs-1.db", "pairs-2.db", "pairs-3.db"]);

@@ -212,7 +212,7 @@ Deno.test("readHistory does not silently read an old copy into which a new one w
 Deno.test("readHistory refuses invalid arguments", async () => {
   const refusals: readonly (readonly [unknown, unknown, string])[] = [
     [undefined, {}, "The path must be a string"],
-    ["data", { skip: [1] }, 'Unknown option "skip"'],
+    ["data", { skip: [1] }, "Unknown option `skip`"],
     ["data", { skipEntries: 7 }, "skipEntries must be an array"],
     ["data", { sessions: { max: "9" } }, "sessions.max must be a non-negative number"],
   ];

@@ -127,7 +127,10 @@ landingTest("a second call replaces the first, also from another copy of the mod
   assertEquals(events, ["first runs", "first returns", "last runs"]);
   assertGreater(fences[1], fences[0]);
   await settle(last.close());
-  assertEquals(logged, []);
+  assertEquals(
+    logged.map((line) => line.split(",")[0]),
+    Array(2).fill("error startJob was called again for the same directory"),
+  );
 });
 
 landingTest("a local job starts and restarts without waiting for a tick", async () => {

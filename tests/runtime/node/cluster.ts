@@ -5,7 +5,7 @@ import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
-import { startNode } from "../../../effects/runtime/start_node.ts";
+import { startNodeHandle } from "../../../effects/runtime/start_node.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryStorage } from "../../../effects/runtime/storage/memory_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";
@@ -15,7 +15,7 @@ import { Counter } from "./counter.ts";
 export type CounterNode = RaftNode<number, number, null, number>;
 
 /** Settings that override the test defaults. */
-export type Wishes = Partial<NodeSettings<number, number, null, number>>;
+export type Wishes = Partial<NodeSettings<number, number, null, number>> & { readonly maxBacklogBytes?: number };
 
 /** A cluster of counters. */
 export class Cluster {
@@ -47,7 +47,8 @@ export class Cluster {
     const storage = this.storages.get(id) ?? memoryStorage();
     this.storages.set(id, storage);
     this.counters.set(id, counter);
-    const node = await this.clock.waitFor(startNode({
+    const { maxBacklogBytes, ...settings } = overrides;
+    const node = await this.clock.waitFor(startNodeHandle({
       id,
       cluster: this.members,
       storage,
@@ -56,8 +57,8 @@ export class Cluster {
       clock: this.clock,
       random: seededRandom(this.#seed++ * 1_000 + id),
       logger: silentLogger, // many tests make nodes fail
-      ...overrides,
-    }));
+      ...settings,
+    }, { hasProgramQuery: true, maxBacklogBytes }));
     this.nodes.set(id, node);
     return node;
   }

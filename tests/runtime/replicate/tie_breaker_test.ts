@@ -14,6 +14,7 @@ import {
 import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
 import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
+import { foundingByMajority } from "../node/forming/by_majority.ts";
 import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
 
@@ -200,6 +201,7 @@ describe("a tie-breaker", LANDING, () => {
         startNode({
           ...options(id),
           id,
+          transport: foundingByMajority(options(id).transport),
           cluster: { 1: "n1:1", 2: "n2:1", 3: "n3:1" },
           compaction: { keep: 0 },
           stateMachine: {

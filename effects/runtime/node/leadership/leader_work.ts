@@ -216,7 +216,9 @@ export class LeaderWork {
     this.wasBlocked = !isEarly && (now > this.leaseEndsAt || now <= this.#blamesBlockUntil);
     const connected = node.configuration.members.map((id) => id === node.id || network.isConnected(id));
     // That is how a cluster shuts down. The transport warns if the peers stay away.
-    if (voteResult(node.configuration, connected) !== "won") return logger.log("info", PEERS_GONE);
+    if (!this.wasDisconnected && voteResult(node.configuration, connected) !== "won") {
+      return logger.log("info", PEERS_GONE);
+    }
     const lapse = this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED;
     logger.log("warn", hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse);
   }

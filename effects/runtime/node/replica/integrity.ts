@@ -12,7 +12,7 @@ import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
 import type { Applier } from "./apply.ts";
 import { hasFixedRules } from "./mark_hashes.ts";
 import { wait } from "../../../base/clock/clock.ts";
-import { replicaAdvice } from "../../findings/difference_advice.ts";
+import { MARKS_ADVICE, replicaAdvice } from "../../findings/difference_advice.ts";
 import type { AlertCode } from "../../findings/finding.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { writeEntries } from "../../../wire/entry.ts";
@@ -204,7 +204,7 @@ export class Integrity {
     if (marks?.difference) {
       const { groups, index } = marks.difference;
       const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
-      return this.#peerAlarm(smallest.flat(), index, describeDifference(marks.difference));
+      return { ...this.#peerAlarm(smallest.flat(), index, describeDifference(marks.difference)), advice: MARKS_ADVICE };
     }
     const { divergence } = this.check;
     if (divergence === null) return null;

@@ -256,8 +256,15 @@ export class Marks {
     for (const peer of peersOf(this.#parts)) {
       // The hashes of 0.15.0 differ for the same state, so such a peer has no vote.
       if (!cluster.peerHasMarks(peer)) this.#step({ type: "Heard", from: peer, report: { marks: [], choice: "" } });
-      else void ask(this.#parts, peer, { type: "Marks", report }).then((theirs) => theirs && this.#heard(peer, theirs));
+      else void this.#ask(peer, report);
     }
+  }
+
+  async #ask(peer: NodeId, report: Bytes): Promise<void> {
+    const known = this.#guard.reports.get(peer);
+    const response = await ask(this.#parts, peer, { type: "Marks", report });
+    // A request that the peer has sent after this response may have overtaken it. The peer sends every new mark by itself.
+    if (response !== null && this.#guard.reports.get(peer) === known) this.#heard(peer, response);
   }
 
   #heard(from: NodeId, encoded: Bytes): void {

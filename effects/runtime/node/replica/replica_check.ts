@@ -127,11 +127,11 @@ export class ReplicaCheck {
     const { applier, clock, logger, machine, settings: { integrityCheckMs: checkMs }, signal, snapshots, system } =
       this.#parts;
     const [digests, index] = [this.#digests, applier.index];
-    const wasComparable = supports(system.cluster.version, "integrityChecks");
+    const wasComparable = this.#parts.marks === null && supports(system.cluster.version, "integrityChecks");
     this.#isChecking = true;
     this.#checkedAt = clock.now();
     try {
-      const digest = this.#parts.marks === null ? await machine.digest?.() : undefined;
+      const digest = await machine.digest?.(); // Even beside marks, it lets an idle machine find its own corruption.
       if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
     } catch (error) {
       if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {

@@ -10,7 +10,7 @@ import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/fai
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { MIGRATION_FAILED } from "../../../runtime/node/releases/releases.ts";
 import { markKindsOf } from "../../../runtime/node/replica/mark_hashes.ts";
-import { startNode } from "../../../runtime/start_node.ts";
+import { startNodeHandle } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../base/problem.ts";
@@ -124,7 +124,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.release = Math.max(this.release, this.versions[0] ?? 0);
     versions?.pretendToBe(this.release);
     this.machine = wrap(id, this.#bare);
-    this.#starting = startNode({
+    const isJoining = scenarioOf(plan)?.operation.type === "join";
+    this.#starting = startNodeHandle({
       ...process.settings,
       id,
       cluster: members,
@@ -142,8 +143,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       leaderPriority: this.priority,
       integrityCheckMs: 20 * plan.electionMs,
       leaseReads: plan.leaseReads,
-      ...scenarioOf(plan)?.operation.type === "join" ? SMALL_LIMITS : { compaction: plan.compaction },
-    });
+      compaction: isJoining ? SMALL_LIMITS.compaction : plan.compaction,
+    }, { hasProgramQuery: true, ...isJoining && { maxBacklogBytes: SMALL_LIMITS.maxBacklogBytes } });
     try {
       const node = await this.#starting;
       if (process.isDead) return;

@@ -18,7 +18,7 @@ class Stage extends Cluster {
   readonly syncMs = new Map<number, number>();
 
   static async run(test: (stage: Stage) => Promise<void>, wishes: (id: number) => Wishes = () => ({})): Promise<void> {
-    const stage = new Stage(3);
+    const stage = new Stage(3, 2);
     const { clock } = stage;
     for (const id of stage.members.keys()) {
       const disk = memoryDisk({ onSync: () => wait(stage.syncMs.get(id) ?? 0, clock) });

@@ -6,6 +6,7 @@ import { wait } from "../../../../effects/base/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { StateCorruption } from "../../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
+import { HAS_FIXED_RULES } from "../../../../effects/runtime/node/replica/mark_hashes.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
 import { contentOf, FOLDER } from "../../storage/opening.ts";
@@ -15,7 +16,9 @@ import { Counter } from "../counter.ts";
 /** A value that is easy to find in a file. */
 const MARKER = 7654321;
 
+/** Like RaftKV, it has no marks, and is repaired by a majority. */
 class VerifyingCounter extends Counter {
+  readonly [HAS_FIXED_RULES] = true;
   isCorrupt = false;
   digest(): string {
     return String(this.query());
@@ -172,7 +175,7 @@ describe("integrity of a running cluster", () => {
       await copyDivergedLeader();
       if (restarts) await kill(3).then(() => start(3));
       await cluster.clock.advance(20_000);
-      assertEquals(await read(2), E.right(2));
+      assertEquals([cluster.counter(2).value, left(await read(2)).type], [2, "Rejected"]);
       assertMatch(
         JSON.stringify(cluster.node(2).status().integrity),
         /replicasDiffer.*1, 3 \(a copy.*node 2.*repairFrom/,

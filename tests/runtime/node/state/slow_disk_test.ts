@@ -30,9 +30,14 @@ landingTest("a follower that is still writing is not sent the same entries with 
   const disk = memoryDisk({ onSync: () => wait(syncMs, cluster.clock, new AbortController().signal) });
   await cluster.start(1);
   await cluster.start(2);
-  const leader = await cluster.leader();
+  const options = { transport, storage: fileStorage("data", { disk, clock: cluster.clock }) };
+  const founder = await cluster.start(3, options);
+  await cluster.met();
+  await cluster.waitFor(founder.close());
+  received = 0;
+  const leader = await cluster.leader([1, 2]);
   for (let i = 0; i < 100; i++) await cluster.waitFor(leader.propose(1));
-  await cluster.start(3, { transport, storage: fileStorage("data", { disk, clock: cluster.clock }) });
+  await cluster.start(3, options);
   syncMs = 900;
   for (let i = 0; i < 300; i++) {
     if (i % 10 === 0) right(await cluster.waitFor(leader.propose(1)));

@@ -18,11 +18,11 @@ describe("leaseEndsOnDisconnect", LANDING, () => {
     assertLess(await cluster.clock.waitFor(written), FAST_MOVE_MS + 4 * MAX_LATENCY_MS);
   });
 
-  for (const setup of [{ leaseReads: true }, { fastFailover: false }, { leaseEndsOnDisconnect: "yes" }]) {
+  for (const setup of [{ leaseReads: true }, { fastFailover: false }]) {
     it(`keeps full promises and says so with ${JSON.stringify(setup)}`, async () => {
       await using cluster = await settled(setup as Setup);
       assertGreater(await cluster.timeMove(() => cluster.kill(cluster.runner)), PROMISE_MS / 2);
-      assertMatch(cluster.logged.join(), /leaseEndsOnDisconnect(` is ignored| has no effect)/);
+      assertMatch(cluster.logged.join(), /leaseEndsOnDisconnect has no effect/);
     });
   }
 

@@ -20,7 +20,7 @@ Deno.test("an outvoted node stops at every start, its peers serve on, and the ol
   const error = await service.refusal(3);
   assertMatch(error, /^Integrity problem on node 3: at index \d+, the state differs from that of nodes 1, 2\./);
   assertEquals(left(await service.node(3).read(null, { consistency: "stale" })).type, "Rejected");
-  await service.write(5);
+  await service.write(5, { gapMs: 100 });
   assertEquals([service.alarmed, service.alarms.map(({ id }) => id).sort()], [IDS, IDS]);
   const text = statusText(service, [1, 2]);
   assertEquals([text.match(/at index \d+, the/g)?.length, text.match(/its error says/g)?.length], [1, 1], text);
@@ -113,8 +113,9 @@ Deno.test("durable replicas without a majority refuse requests, but keep running
 });
 
 Deno.test("a node with a Redis address is advised the Redis command", async () => {
+  const replying = (id: number): Machine => ({ ...fee(2), apply: (state) => [state, id as never] });
   await using service = new Service();
-  for (const id of IDS) await service.start(id, fee(id), { clients: () => ({ resp: `n${id}:6379` }) });
+  for (const id of IDS) await service.start(id, replying(id), { clients: () => ({ resp: `n${id}:6379` }) });
   await service.write(1);
   await service.settle();
   assertMatch(service.alarms[0].message, /RAFT REPAIR/);
