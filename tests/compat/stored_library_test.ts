@@ -443,7 +443,7 @@ for (const release of RELEASES_WITH_LOGS) {
               return [id, { role, term, commit, last: [index, lastTerm], voters: [...configuration.voters], data }];
             });
             assertEquals(Object.fromEntries(found), nodes, file);
-            if (verdict === undefined) await run("replay", `${folder}/${file}`);
+            if (verdict === undefined) await run("replay", "--allow-missing", `${folder}/${file}`);
             else assertEquals(withDistinctRules(await verdictOn(`${folder}/${file}`)), verdict, file);
           }
         },

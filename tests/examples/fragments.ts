@@ -35,7 +35,7 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
 const FRAMEWORKS = "docs/guides/frameworks.md";
 
 /** These blocks continue the auction, and `service_landing_test.ts` compiles them with it. */
-const OF_AUCTION = /deliverSales|searchParams/;
+const OF_AUCTION = /deliverSales|first\.auction/;
 
 /** Every `ts ignore` block as a module, with a file name that gives its page and line. */
 export function readFragments(): { name: string; code: string }[] {

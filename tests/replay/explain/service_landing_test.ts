@@ -119,7 +119,7 @@ Deno.test("an alarm about replicas comes first and once, with its next step, als
       const { out } = await run("explain", ...recordings, "--logs", saved("node.log", `${line}\n${line}\n`));
       assertMatch(out, /^(Logs\s+)?A node's log has an alarm that replicas differ\. On node 3, .* 57/);
       assertEquals(out.match(/replicas differ/g)?.length, 1);
-      assertMatch(out, /Next: .*checkMachine/);
+      assertMatch(out, /Next: .*its error says how to continue/);
       assertNotMatch(out, /No problem was found|RAFT REPAIR/);
     }
   }

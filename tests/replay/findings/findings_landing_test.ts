@@ -2,10 +2,14 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
-import { findingsWith } from "./simulated.ts";
+import * as simulated from "./simulated.ts";
 import { releaseTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
+
+/** With this seed, node 1 leads first. */
+const findingsWith: typeof simulated.findingsWith = (events, setup) =>
+  simulated.findingsWith(events, { seed: 3, ...setup });
 
 /** The start and duration of every incident, in milliseconds. */
 const [at, forMs] = [1_500, 1_500];

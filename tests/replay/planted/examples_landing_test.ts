@@ -8,7 +8,7 @@ import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { claimsAbout } from "./claims.ts";
 import { outputOf } from "./parallel_tests.ts";
-import { type HostsOptions, type Line, RecordedHosts } from "./recorded_hosts.ts";
+import { type HostsOptions, type Line, RecordedHosts, withoutStorageIds } from "./recorded_hosts.ts";
 
 const reportOf = (lines: readonly Line[]): LogReport => right(checkLog(lines.map(({ text }) => text)));
 const testLine = (name: string): Line => ({ node: 0, text: `raftfold: test ${name}` });
@@ -31,6 +31,7 @@ async function linesOf(
 async function wipeNode1(hosts: RecordedHosts): Promise<void> {
   await hosts.crash([1]);
   hosts.storages.delete(1);
+  hosts.network = withoutStorageIds; // otherwise its peers ignore it
   await hosts.start([1]);
 }
 

@@ -5,7 +5,7 @@ import type { Message, Node, NodeId, Outbox } from "../../../core/mod.ts";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Timeline, TimelineOptions } from "../../../effects/replay/timeline/timeline.ts";
-import { buildTimeline, type TimelineSource } from "../../../effects/replay/timeline/build_timeline.ts";
+import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
 import { fileRecorder, type FileRecorderOptions } from "../../../effects/replay/recording/mod.ts";
@@ -127,7 +127,7 @@ export async function timelineOf(
 }
 
 /** The recordings as sources of a timeline. */
-export function sourcesOf(disks: ReadonlyMap<NodeId, MemoryDisk>): readonly TimelineSource[] {
+export function sourcesOf(disks: ReadonlyMap<NodeId, MemoryDisk>): Parameters<typeof buildTimeline>[0] {
   return [...disks].map(([id, disk]) => ({ name: `node-${id}`, records: () => readRecording(diskFiles(disk)) }));
 }
 

@@ -8,6 +8,8 @@ import { rejected } from "../../kv/fake_node.ts";
 /** The type makes this table exhaustive. */
 const STATUSES: Readonly<Record<WhyRejected, number>> = {
   NoLeader: 503,
+  NotReleased: 503,
+  DirectoryDeleted: 503,
   ForwardingDisabled: 421,
   NotAMember: 421,
   TransferInProgress: 503,

@@ -82,7 +82,7 @@ describe("runOnLeader", () => {
   }
 
   it("returns to the preferred processes a minute after it has failed on each of them", LANDING, async () => {
-    const { clock, ids, options, run } = simulatedWorld(3);
+    const { clock, ids, options, run } = simulatedWorld(3, 2);
     const starts: number[] = [];
     const job = (id: number): void => {
       const isFirst = !starts.includes(id);

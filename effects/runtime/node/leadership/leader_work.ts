@@ -160,7 +160,7 @@ export class LeaderWork {
         }
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
       } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
-        if (leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("warn", OPTION_UNUSED);
+        if (leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("info", OPTION_UNUSED);
         task.term = node.term;
         this.#tenure ??= { term: node.term, controller: new AbortController() };
         this.#blamesBlockUntil = -Infinity;

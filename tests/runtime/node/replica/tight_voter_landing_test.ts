@@ -16,7 +16,9 @@ async function withLateVoter(capacity: number) {
   const cluster = new Cluster(3, 1);
   const world = { cluster, random: seededRandom(1), layout: LAYOUT, diskChanged() {}, stepped() {} };
   const [first, second, voter] = [1, 2, 3].map((id) => new Member(id, "discardable", world));
-  for (const member of [first, second]) await member.start();
+  for (const member of [first, second, voter]) await member.start();
+  await cluster.met();
+  await voter.stop();
   await cluster.clock.advance(8_000);
   for (let i = 0; i < 20; i++) right(await cluster.waitFor(first.node!.propose(1)));
   await cluster.clock.advance(2_000);

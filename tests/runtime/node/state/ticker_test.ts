@@ -43,7 +43,15 @@ class JumpingClock extends SimulatedClock {
 Deno.test("ticks are delivered at a steady rate", async () => {
   const clock = new SimulatedClock();
   const { deliver, engine, ticks } = counting(clock, nodeOf("follower"));
-  const ticker = new Ticker({ engine, deliver, clock, random: seededRandom(1), tickMs: 100, onTick: () => {} });
+  const ticker = new Ticker({
+    engine,
+    deliver,
+    writes: () => [],
+    clock,
+    random: seededRandom(1),
+    tickMs: 100,
+    onTick: () => {},
+  });
   await clock.advance(1_000);
   ticker.stop();
   await clock.advance(1_000);
@@ -58,6 +66,7 @@ Deno.test("a fractional tick interval causes no missed ticks or extra wake-ups",
   const ticker = new Ticker({
     engine,
     deliver,
+    writes: () => [],
     clock,
     random: seededRandom(1),
     tickMs: 100 / 3,
@@ -72,7 +81,15 @@ Deno.test("after a long pause, leaders and followers get only one missed tick", 
   for (const role of ["follower", "leader"] as const) {
     const clock = new JumpingClock();
     const { deliver, engine, ticks } = counting(clock, nodeOf(role));
-    const ticker = new Ticker({ engine, deliver, clock, random: seededRandom(1), tickMs: 100, onTick: () => {} });
+    const ticker = new Ticker({
+      engine,
+      deliver,
+      writes: () => [],
+      clock,
+      random: seededRandom(1),
+      tickMs: 100,
+      onTick: () => {},
+    });
     clock.jump = 60_000;
     await clock.advance(100);
     assertEquals(ticks.length, 1, role);
@@ -85,7 +102,15 @@ Deno.test("after a long pause, leaders and followers get only one missed tick", 
 Deno.test("after a short pause, all missed ticks are delivered", async () => {
   const clock = new JumpingClock();
   const { deliver, engine, ticks } = counting(clock, nodeOf("follower"));
-  const ticker = new Ticker({ engine, deliver, clock, random: seededRandom(1), tickMs: 100, onTick: () => {} });
+  const ticker = new Ticker({
+    engine,
+    deliver,
+    writes: () => [],
+    clock,
+    random: seededRandom(1),
+    tickMs: 100,
+    onTick: () => {},
+  });
   clock.jump = 350;
   await clock.advance(100);
   ticker.stop();
