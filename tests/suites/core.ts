@@ -46,6 +46,7 @@ import "../core/properties/node_rules_test.ts";
 import "../core/properties/peer_messages_test.ts";
 import "../core/properties/progress_test.ts";
 import "../core/quorum_test.ts";
+import "../core/releases/releases_test.ts";
 import "../core/scripts_test.ts";
 import "../core/start_test.ts";
 import "../core/succession_test.ts";

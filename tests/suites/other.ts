@@ -78,6 +78,7 @@ import "../installing/jsr_test.ts";
 import "../machine/adapter/state_machine_of_test.ts";
 import "../machine/check/check_machine_test.ts";
 import "../machine/check/history_test.ts";
+import "../machine/define_machine_test.ts";
 import "../machine/state_hash_test.ts";
 import "../machine/values/codec_test.ts";
 import "../machine/values/shells_test.ts";

@@ -27,7 +27,7 @@ import type { Applier } from "../replica/apply.ts";
 import type { Compaction } from "../replica/compaction.ts";
 import type { MachineSnapshots } from "../replica/snapshots.ts";
 import type { ClusterClock } from "../requests/time.ts";
-import { memberChange, supports } from "../state/cluster_record.ts";
+import { memberChange, type SeenMember, supports } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 interface ReleasesParts extends NodeContext {
@@ -108,12 +108,14 @@ export class Releases {
   }
 
   get #rollout(): Rollout {
-    const { cluster, recordUpdates, versions } = this.#parts;
-    // A member of 0.15.0 may have the same `appVersion`, but cannot switch.
+    const { cluster, recordUpdates, system, versions } = this.#parts;
+    // A machine without a version may have the same `appVersion`, and would stop at the switch. For a member that has not
+    // connected, only its last `appVersion` is known.
+    const hasVersion = ({ appVersion, id, version }: SeenMember): boolean =>
+      cluster.machineOf(id) !== undefined ||
+      (!cluster.hasConnected(id) && supports(version, "machineVersions") && appVersion > system.cluster.appVersion);
     const declared = new Map(
-      cluster.seenMembers().map((
-        { appVersion, id, version },
-      ) => [id, supports(version, "machineVersions") ? appVersion : 0]),
+      cluster.seenMembers().map((member) => [member.id, hasVersion(member) ? member.appVersion : 0]),
     );
     return { versions: versions.all, inForce: versions.inForce, declared, joining: recordUpdates.joiningAppVersions };
   }

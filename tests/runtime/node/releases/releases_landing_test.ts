@@ -1,8 +1,11 @@
 // Releases of a machine of `defineMachine`, and the mistakes that an operator or a programmer can make in them.
-import { assertEquals, assertGreater, assertLessOrEqual, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertLessOrEqual, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import * as t from "io-ts";
 import * as raft from "../../../../effects/mod.ts";
+import { checkMachine } from "../../../../effects/replay/message_log/mod.ts";
+import { tempDirectory } from "../../../support/directory.ts";
 import { right } from "../../../support/either.ts";
+import { whileAdvancing } from "../../../support/time.ts";
 import { IDS } from "../replica/marks/service.ts";
 import { Billing, CHARGE, FIRST, FIRST_ALONE, migrate, PLAIN, RULES, SECOND, SET_PRICE } from "./billing.ts";
 
@@ -200,6 +203,51 @@ Deno.test("a version is refused if it contradicts appVersion, or if the cluster 
   await assertRejects(() => billing.start(1, FIRST as never), raft.StartFailure, "a higher `version`");
   await billing.deploy(raft.defineMachine({ ...RULES, version: 2, previous: PLAIN, migrate }), [1]);
   assertEquals(await billing.send(), 20);
+});
+
+Deno.test("a new member does not switch peers whose plain appVersion equals its version", async () => {
+  await using billing = new Billing();
+  await billing.deploy(PLAIN, IDS, { appVersion: 1 });
+  await billing.deploy(FIRST, [4]);
+  right(await billing.wait(billing.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
+  right(await billing.wait(billing.node(1).transferLeadership(4)));
+  await billing.settle();
+  assertEquals([await billing.send(), billing.machineAt(4)?.waitsFor, billing.stopped], [10, IDS, []]);
+});
+
+Deno.test("checkMachine applies a node's history with the version in force, and migrates its real state", async () => {
+  await using billing = new Billing({ size: 1 });
+  const directory = tempDirectory();
+  const history = async (machine: object, charges: number) => {
+    const storage = raft.fileStorage(directory, { clock: billing.clock });
+    const options = {
+      id: 1,
+      cluster: { 1: "n1" },
+      storage,
+      transport: billing.network.transport("n1"),
+      clock: billing.clock,
+    };
+    const stateMachine = raft.stateMachineOf(machine as typeof PLAIN);
+    await whileAdvancing(billing.clock, async () => {
+      // A snapshot at the switch would end the history of the old version.
+      const failing = { ...stateMachine, snapshot: () => ReadableStream.from([null as never]) };
+      const node = await raft.startNode({ ...options, stateMachine: failing, logger: raft.silentLogger });
+      for (let i = 0; i < charges; i++) right(await node.propose(CHARGE, { timeoutMs: 600_000 }));
+      await node.close();
+    });
+    return await raft.readHistory(directory);
+  };
+  const before = await history(PLAIN, 3);
+  assertEquals(checkMachine(FIRST, { history: before, commands: [CHARGE] }).state, { credit: 9_950, price: 20 });
+  const picky = (old: { balance: number }) => ({ ...migrate(old), price: old.balance < 10_000 ? Date.now() : 20 });
+  const faulty = raft.defineMachine({ ...RULES, version: 1, previous: PLAIN, migrate: picky });
+  assertThrows(() => checkMachine(faulty, { history: before }), Error, "It calls Date.now()");
+  assertThrows(() => checkMachine(FIRST_ALONE, { history: before }), Error, "needs the machine without a version");
+
+  const after = await history(FIRST, 2);
+  assertEquals(after.commands.map(({ version }) => version), [undefined, undefined, undefined, 1, 1]);
+  const { commands, state } = checkMachine(SECOND, { history: after, commands: [CHARGE] });
+  assertEquals([commands, state], [6, { credit: 9_890, price: 40 }]);
 });
 
 Deno.test("a backup carries its version, and an older one needs the chain back to it", async () => {
