@@ -1,4 +1,4 @@
-// Compares the hashes that several nodes have for the same log entry, and decides whether one of them may go on.
+// Compares the hashes that several nodes have for the same log entry, and decides whether one of them may serve.
 import type { NodeId } from "../entry.ts";
 import { isSameState, type Mark } from "./mark.ts";
 

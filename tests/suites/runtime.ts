@@ -82,6 +82,7 @@ import "../runtime/node/replica/disk_space_test.ts";
 import "../runtime/node/replica/disk_view_test.ts";
 import "../runtime/node/replica/integrity_policy_test.ts";
 import "../runtime/node/replica/large_state_test.ts";
+import "../runtime/node/replica/marks/stored_format_test.ts";
 import "../runtime/node/requests/client_session_test.ts";
 import "../runtime/node/requests/exactly_once_test.ts";
 import "../runtime/node/requests/forwarded_proposals_test.ts";

@@ -168,7 +168,7 @@ export class Releases {
   async #try({ to }: Switch, trial: number): Promise<void> {
     const { clock, engine, logger, signal, system, time, versions } = this.#parts;
     const began = clock.now();
-    // Log time stands still in an idle cluster.
+    // Log time does not advance in an idle cluster.
     const result = await versions.trySwitch(to, Math.max(system.time.now, Math.floor(time.best()))).catch(reasonOf);
     const failure = typeof result === "string" ? result : "";
     if (typeof result === "number" && trial === this.#trials) this.#time = result;
