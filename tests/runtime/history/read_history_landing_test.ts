@@ -213,8 +213,8 @@ Deno.test("readHistory refuses invalid arguments", async () => {
   const refusals: readonly (readonly [unknown, unknown, string])[] = [
     [undefined, {}, "The path must be a string"],
     ["data", { skip: [1] }, "Unknown option `skip`"],
-    ["data", { skipEntries: 7 }, "skipEntries must be an array"],
-    ["data", { sessions: { max: "9" } }, "sessions.max must be a non-negative number"],
+    ["data", { skipEntries: 7 }, "`skipEntries` must be an array"],
+    ["data", { sessions: { max: "9" } }, "`sessions.max` must be a non-negative number"],
   ];
   for (const [path, options, message] of refusals) {
     await assertRejects(() => raft.readHistory(path as string, options as object), TypeError, message);
