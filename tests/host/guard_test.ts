@@ -4,8 +4,11 @@ import * as E from "fp-ts/lib/Either.js";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import { KEEP_STATE } from "../../effects/machine/marks/keep_state.ts";
 import { left, right } from "../support/either.ts";
+import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
 import { appending, CHANGED, encoded, GuardCluster, OLD, type Release } from "./guard_cluster.ts";
+
+const testWithEnv = testsThatNeed("env");
 
 /** Starts the nodes with the value of the variable that `error` prints after `phrase`. */
 async function obey(cluster: GuardCluster, error: string | undefined, phrase: string, ids: number[], release: Release) {
@@ -92,54 +95,60 @@ Deno.test("guard: strictReplay: false deletes the marks, and takes none", async 
   assert(await cluster.deploy(1, CHANGED), "it starts with the guard again");
 });
 
-Deno.test("guard: an outvoted follower or leader stops, stays stopped, and can copy the majority's state", async () => {
-  for (const wrong of IDS) {
-    await using cluster = await new GuardCluster(IDS, { maxMessageBytes: 1_024 })
-      .begin((id) => id === wrong ? CHANGED : OLD);
-    await cluster.write("a".repeat(5_000));
-    await cluster.clock.advance(5_000);
-    assertEquals([...cluster.stops.keys()], [wrong]);
-    assertMatch(cluster.warnings.join(), /has found an integrity problem: at index 2/);
-    assertEquals(await cluster.deploy(wrong, CHANGED), false);
-    await obey(cluster, cluster.stops.get(wrong), "start this node", [wrong], OLD);
-    assertEquals(left(await cluster.host(wrong).read()).type, "Suspended");
-    for (let i = 0; i < 50; i++) await cluster.write();
+testWithEnv(
+  "guard: an outvoted follower or leader stops, stays stopped, and can copy the majority's state",
+  async () => {
+    for (const wrong of IDS) {
+      await using cluster = await new GuardCluster(IDS, { maxMessageBytes: 1_024 })
+        .begin((id) => id === wrong ? CHANGED : OLD);
+      await cluster.write("a".repeat(5_000));
+      await cluster.clock.advance(5_000);
+      assertEquals([...cluster.stops.keys()], [wrong]);
+      assertMatch(cluster.warnings.join(), /has found an integrity problem: at index 2/);
+      assertEquals(await cluster.deploy(wrong, CHANGED), false);
+      await obey(cluster, cluster.stops.get(wrong), "start this node", [wrong], OLD);
+      assertEquals(left(await cluster.host(wrong).read()).type, "Suspended");
+      for (let i = 0; i < 50; i++) await cluster.write();
+      await cluster.clock.advance(20_000);
+      assertEquals([cluster.stops.size, cluster.running.size, new Set(cluster.states).size], [0, 3, 1]);
+      assertLessOrEqual(Math.max(...cluster.sent.map((message) => JSON.stringify(message).length)), 1_024);
+    }
+  },
+);
+
+testWithEnv(
+  "guard: without a majority, all refuse and then stop, and the chosen state reaches every member",
+  async () => {
+    const random = seededRandom(1);
+    await using cluster = await new GuardCluster(IDS).begin(appending(() => `${random.next()}`));
+    await cluster.write();
+    const chosen = cluster.leader()!;
+    await cluster.clock.advance(4_000);
+    const { state } = chosen;
+    for (const host of cluster.running.values()) {
+      const failures = [await host.read(), await host.propose("b"), await host.takeSnapshot()].map((one) =>
+        left<unknown>(one)
+      );
+      for (const failure of failures) assertMatch(JSON.stringify(failure), /"Suspended","mayTakeEffect":false/);
+    }
     await cluster.clock.advance(20_000);
-    assertEquals([cluster.stops.size, cluster.running.size, new Set(cluster.states).size], [0, 3, 1]);
-    assertLessOrEqual(Math.max(...cluster.sent.map((message) => JSON.stringify(message).length)), 1_024);
-  }
-});
+    assertEquals(cluster.running.size, 0);
+    assertEquals(await cluster.deploy(chosen.id, OLD), false);
+    const error = cluster.stops.get(chosen.id);
+    await obey(cluster, error, "restart all nodes", IDS.filter((id) => id !== chosen.id), OLD);
+    await cluster.clock.advance(11_000);
+    assertMatch(cluster.warnings.join(), new RegExp(`refuses requests until it has the state of node ${chosen.id}`));
+    await obey(cluster, error, "restart all nodes", [chosen.id], OLD);
+    await cluster.clock.advance(10_000);
+    await cluster.deploy(74, OLD);
+    right(await cluster.until(cluster.leader()!.changeMembers({ addLearners: [74] })));
+    await cluster.write();
+    await cluster.clock.advance(30_000);
+    assertEquals(cluster.states, Array(4).fill(`${state}a.`));
+  },
+);
 
-Deno.test("guard: without a majority, all refuse and then stop, and the chosen state reaches every member", async () => {
-  const random = seededRandom(1);
-  await using cluster = await new GuardCluster(IDS).begin(appending(() => `${random.next()}`));
-  await cluster.write();
-  const chosen = cluster.leader()!;
-  await cluster.clock.advance(4_000);
-  const { state } = chosen;
-  for (const host of cluster.running.values()) {
-    const failures = [await host.read(), await host.propose("b"), await host.takeSnapshot()].map((one) =>
-      left<unknown>(one)
-    );
-    for (const failure of failures) assertMatch(JSON.stringify(failure), /"Suspended","mayTakeEffect":false/);
-  }
-  await cluster.clock.advance(20_000);
-  assertEquals(cluster.running.size, 0);
-  assertEquals(await cluster.deploy(chosen.id, OLD), false);
-  const error = cluster.stops.get(chosen.id);
-  await obey(cluster, error, "restart all nodes", IDS.filter((id) => id !== chosen.id), OLD);
-  await cluster.clock.advance(11_000);
-  assertMatch(cluster.warnings.join(), new RegExp(`refuses requests until it has the state of node ${chosen.id}`));
-  await obey(cluster, error, "restart all nodes", [chosen.id], OLD);
-  await cluster.clock.advance(10_000);
-  await cluster.deploy(74, OLD);
-  right(await cluster.until(cluster.leader()!.changeMembers({ addLearners: [74] })));
-  await cluster.write();
-  await cluster.clock.advance(30_000);
-  assertEquals(cluster.states, Array(4).fill(`${state}a.`));
-});
-
-Deno.test("guard: a chosen replay replaces the log, once, so new members get its state", async () => {
+testWithEnv("guard: a chosen replay replaces the log, once, so new members get its state", async () => {
   await using cluster = await new GuardCluster(IDS).begin();
   await cluster.write();
   await cluster.clock.advance(200);
