@@ -39,11 +39,7 @@ export function whyVersionsAreRefused(
   if (missing !== undefined) return describeMissingVersion(missing, versions);
   const newest = newestOf({ versions });
   // The node may have applied a switch whose commit it has not stored.
-  const hasSwitched = inForce === newest || (log.last.index > commit && switchesTo(found, commit, newest));
+  const hasSwitched = inForce === newest || switchesIn(log, commit + 1, Infinity).some(({ to }) => to === newest);
   if (hooks.versions === undefined || hasSwitched || appVersion < newest) return null;
   return `The cluster has already run \`appVersion\` ${appVersion}. Give the machine a higher \`version\`.`;
-}
-
-function switchesTo({ log }: Found, commit: number, version: number): boolean {
-  return switchesIn(log, commit + 1, Infinity).some(({ to }) => to === version);
 }
