@@ -1,4 +1,4 @@
-// The format in which the default codec stores a state, a command or a reply. docs/reference/machines.md describes it.
+// The format in which the default codec stores a state, a command or a reply. docs/reference/formats.md describes it.
 //
 // A value that JSON holds exactly is plain JSON, as in all releases before 0.16.0. Any other is a header and lines of JSON:
 //
