@@ -13,6 +13,7 @@ import { codeOf, describeFileError } from "../../base/input/file_error.ts";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { checkFile } from "../../base/input/reader.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
+import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { SUPPORTED_FORMATS } from "../message_log/events/format_traits.ts";
 import { patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
 import type { FileKind } from "../message_log/classify/content_kind.ts";
@@ -221,7 +222,6 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
 
 /** The directory of a node's storage that is `folder`, or is up to `depth` levels below it. */
 async function dataDirectoryIn(folder: string, depth: number = 2): Promise<string | null> {
-  const { fileStorage } = await import("../../runtime/storage/file_storage.ts");
   if (O.isSome(fileStorage(folder).peekIdentity?.() ?? O.none)) return folder;
   const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
   for (const { name } of depth === 0 ? [] : entries.filter((entry) => entry.isDirectory())) {
