@@ -179,7 +179,6 @@ export function resumed(progress: Progress): Progress {
   return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;
 }
 
-// Windows are compared by identity, because non-empty windows are rarely equal.
 function replicating(match: number, next: number, sentCommit: number, inflights: Inflights): Replicate {
   return { state: "replicate", match, next, sentCommit, recentActive: true, paused: false, inflights };
 }
