@@ -1,5 +1,6 @@
-// Checks that the mutants' patches still match the source.
+// Checks that the mutants' patches still match the source, and that their test files exist.
 import { assert, assertEquals, assertGreaterOrEqual, assertThrows } from "@std/assert";
+import { listTestFiles } from "../../structure/batches.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { applied } from "./copy.ts";
 import { patchesOf } from "./mutant.ts";
@@ -14,6 +15,12 @@ test("every patch matches the source exactly once and changes it", () => {
       assert(applied(text, file, find, replace) !== text, mutant.name);
     }
   }
+});
+
+test("every test file that a mutant names exists", async () => {
+  const files = new Set(await listTestFiles());
+  const lost = MUTANTS.filter(({ detector }) => detector.by === "tests" && !files.has(detector.file));
+  assertEquals(lost.map(({ name }) => name), []);
 });
 
 test("a patch that matches never or twice is an error", () => {

@@ -1,15 +1,22 @@
 // Mutants of `stateMachineOf` and `checkMachine`.
 import type { Mutant } from "../mutant.ts";
-import { caughtBy } from "./host.ts";
 
-function caughtInMarks(test: string, subject: string): ReturnType<typeof caughtBy> {
-  const file = `tests/runtime/node/replica/marks/${subject}_landing_test.ts`;
+type Catch = Pick<Mutant, "area" | "detector" | "expected">;
+
+function caughtIn(file: string, test: string): Catch {
   return { area: "shell", detector: { by: "tests", file, filter: test }, expected: [test] };
 }
 
-function caughtInReleases(test: string, subject: string): ReturnType<typeof caughtBy> {
-  const file = `tests/runtime/node/releases/${subject}_landing_test.ts`;
-  return { area: "shell", detector: { by: "tests", file, filter: test }, expected: [test] };
+function caughtInMachine(test: string, file: string): Catch {
+  return caughtIn(`tests/machine/${file}`, test);
+}
+
+function caughtInMarks(test: string, subject: string): Catch {
+  return caughtIn(`tests/runtime/node/replica/marks/${subject}_landing_test.ts`, test);
+}
+
+function caughtInReleases(test: string, subject: string): Catch {
+  return caughtIn(`tests/runtime/node/releases/${subject}_landing_test.ts`, test);
 }
 
 export const MACHINES: readonly Mutant[] = [
@@ -19,7 +26,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/machine/adapter/state_machine_of.ts",
     find: 'replica.copy("reply", reply).copy',
     replace: "reply",
-    ...caughtBy("later commands change no reply", "adapter/state_machine_of_test.ts"),
+    ...caughtInMachine("later commands change no reply", "adapter/state_machine_of_test.ts"),
   },
   {
     name: "adapter-serves-two-starts",
@@ -27,7 +34,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/machine/adapter/state_machine_of.ts",
     find: "applied = index;",
     replace: "",
-    ...caughtBy("a second start on one result", "adapter/state_machine_of_test.ts"),
+    ...caughtInMachine("a second start on one result", "adapter/state_machine_of_test.ts"),
   },
   {
     name: "simulator-drops-marks",
@@ -107,7 +114,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/replay/message_log/committed_histories.ts",
     find: "Math.min(commit, log.lastIndex)",
     replace: "log.lastIndex",
-    ...caughtBy("checkMachine skips an entry", "machine/logs_landing_test.ts"),
+    ...caughtInMachine("checkMachine skips an entry", "check/logs_landing_test.ts"),
   },
   {
     name: "check-machine-stops-at-the-next-snapshot",
@@ -115,7 +122,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/machine/check/recorded.ts",
     find: "i % stride === 0",
     replace: "false",
-    ...caughtBy("a hidden new field fails", "machine/releases_landing_test.ts"),
+    ...caughtInMachine("a hidden new field fails", "check/releases_landing_test.ts"),
   },
   {
     name: "check-machine-ignores-changed-replies",
@@ -123,7 +130,10 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/machine/check/releases.ts",
     find: "if (difference !== null) mismatch =",
     replace: "if (false) mismatch =",
-    ...caughtBy("checkMachine gives the right verdict on a history with a changed reply", "machine/history_test.ts"),
+    ...caughtInMachine(
+      "checkMachine gives the right verdict on a history with a changed reply",
+      "check/history_test.ts",
+    ),
   },
   {
     name: "history-applies-skipped-entries",
