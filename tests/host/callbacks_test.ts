@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { warnOfStorage } from "../../effects/host/storage/warnings.ts";
 import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
 import { HostCluster } from "./host_cluster.ts";
 import { alone, captureWarnings, soleLeader } from "./sole_host.ts";
 
@@ -73,21 +74,24 @@ Deno.test("startHost: the options may be the methods of a class", async () => {
   assertMatch(warnings.join(), /^1: raftfold/);
 });
 
-Deno.test("startHost: a healthy cluster prints nothing through its start, a rolling restart and its shutdown", async () => {
-  using printed = captureWarnings();
-  for (const options of [{}, { forward: true, maxMessageBytes: 1_024, snapshotEvery: 2 }]) {
-    await using cluster = await HostCluster.ledBy1([1, 2, 3], options);
-    for (const id of [2, 3, 1]) {
-      await cluster.until(cluster.host(id).close());
-      cluster.running.delete(id);
-      await cluster.clock.advance(20_000);
-      for (let i = 0; i < 5; i++) right(await cluster.until(cluster.leader()!.propose("x".repeat(2_000))));
-      await cluster.start(id);
-      await cluster.clock.advance(10_000);
+landingTest(
+  "startHost: a healthy cluster prints nothing through its start, a rolling restart and its shutdown",
+  async () => {
+    using printed = captureWarnings();
+    for (const options of [{}, { forward: true, maxMessageBytes: 1_024, snapshotEvery: 2 }]) {
+      await using cluster = await HostCluster.ledBy1([1, 2, 3], options);
+      for (const id of [2, 3, 1]) {
+        await cluster.until(cluster.host(id).close());
+        cluster.running.delete(id);
+        await cluster.clock.advance(20_000);
+        for (let i = 0; i < 5; i++) right(await cluster.until(cluster.leader()!.propose("x".repeat(2_000))));
+        await cluster.start(id);
+        await cluster.clock.advance(10_000);
+      }
     }
-  }
-  assertEquals([...printed], []);
-});
+    assertEquals([...printed], []);
+  },
+);
 
 Deno.test("startHost: the warning about an invalid message names its type and field, but no data", async () => {
   const append = { type: "Append", from: 2, to: 1, term: 1, prev: { index: 0, term: 0 }, entries: [], commit: 0 };

@@ -5,6 +5,7 @@ import { seededRandom } from "../../effects/base/random/random.ts";
 import { KEEP_STATE } from "../../effects/machine/marks/keep_state.ts";
 import { left, right } from "../support/either.ts";
 import { testsThatNeed } from "../support/permissions.ts";
+import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { appending, CHANGED, encoded, GuardCluster, OLD, type Release } from "./guard_cluster.ts";
 
@@ -208,7 +209,7 @@ async function disturb(cluster: GuardCluster, release: () => Release, steps: num
   }
 }
 
-Deno.test("guard: a healthy cluster never stops or warns", async () => {
+landingTest("guard: a healthy cluster never stops or warns", async () => {
   for (let seed = 1; seed <= times(200, 4); seed++) {
     const random = seededRandom(seed);
     // Each release writes other bytes for the same state.
@@ -226,7 +227,7 @@ Deno.test("guard: a healthy cluster never stops or warns", async () => {
   }
 });
 
-Deno.test("guard: under load, a rule that differs at its first use is not served for long", async () => {
+landingTest("guard: under load, a rule that differs at its first use is not served for long", async () => {
   for (let seed = 1; seed <= times(200, 4); seed++) {
     const wrap = seed % 2 === 0 ? (release: Release) => release : encoded;
     const wrong = 1 + seed % 3;

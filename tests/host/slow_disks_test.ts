@@ -1,6 +1,7 @@
 // Hosts elect a leader even if a write takes longer than an election timeout.
 import { assertEquals, assertLess } from "@std/assert";
 import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { HostCluster } from "./host_cluster.ts";
 
@@ -17,7 +18,7 @@ async function failOver(cluster: HostCluster, limitMs: number): Promise<number> 
   return cluster.clock.now() - start;
 }
 
-Deno.test("startHost elects a leader on slow disks, and is fast again once they are", async () => {
+landingTest("startHost elects a leader on slow disks, and is fast again once they are", async () => {
   for (let seed = 1; seed <= times(240, 8); seed++) {
     const voters = seed % 4 < 2 ? [1, 2, 3] : [1, 2, 3, 4, 5];
     const writeMs = [1_200, 2_500, 8_000][seed % 3];

@@ -5,6 +5,7 @@ import { type HostWrite, memoryHostStorage } from "../../effects/host/mod.ts";
 import { formatIds, parseIds } from "../../effects/host/storage/id_list.ts";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import { right } from "../support/either.ts";
+import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { type Envelope, HostCluster, type TextHost, type TextOptions } from "./host_cluster.ts";
 import { alone } from "./sole_host.ts";
@@ -217,45 +218,51 @@ Deno.test("storage ids: a host stores its id before its first message, and its o
   await second.host.close();
 });
 
-Deno.test("storage ids: a large cluster keeps to the lowest limit on messages, and recognizes its learners", async () => {
-  await using cluster = await new Cluster([1, 2, 3], { maxMessageBytes: 1_024 }).begin();
-  const learners = Array.from({ length: 35 }, (_, i) => Number.MAX_SAFE_INTEGER - i);
-  for (const id of learners) await cluster.start(id);
-  await cluster.change({ addLearners: learners });
-  await cluster.clock.advance(300);
-  for (const length of [100, 400]) right(await cluster.until(cluster.host(1).propose("x".repeat(length))));
-  for (const message of cluster.sent) assertLessOrEqual(JSON.stringify(message).length, 1_024);
-  assertEquals(cluster.warnings, []);
+landingTest(
+  "storage ids: a large cluster keeps to the lowest limit on messages, and recognizes its learners",
+  async () => {
+    await using cluster = await new Cluster([1, 2, 3], { maxMessageBytes: 1_024 }).begin();
+    const learners = Array.from({ length: 35 }, (_, i) => Number.MAX_SAFE_INTEGER - i);
+    for (const id of learners) await cluster.start(id);
+    await cluster.change({ addLearners: learners });
+    await cluster.clock.advance(300);
+    for (const length of [100, 400]) right(await cluster.until(cluster.host(1).propose("x".repeat(length))));
+    for (const message of cluster.sent) assertLessOrEqual(JSON.stringify(message).length, 1_024);
+    assertEquals(cluster.warnings, []);
 
-  cluster.onRefused = () => {};
-  cluster.wipe(learners[0]);
-  await cluster.start(learners[0]);
-  await cluster.clock.advance(200);
-  assertEquals(cluster.warnings.length, 1);
-});
+    cluster.onRefused = () => {};
+    cluster.wipe(learners[0]);
+    await cluster.start(learners[0]);
+    await cluster.clock.advance(200);
+    assertEquals(cluster.warnings.length, 1);
+  },
+);
 
-Deno.test("storage ids: healthy hosts ignore no message, whatever their storages and their network keep", async () => {
-  for (let seed = 1; seed <= times(300, 4); seed++) {
-    const random = seededRandom(seed);
-    const pick = (): number => 1 + Math.floor(5 * random.next());
-    await using cluster = new Cluster([1, 2, 3, 4, 5], { snapshotEvery: seed % 2 === 0 ? 3 : 1_000 }, seed);
-    const dropping = new Set([pick(), pick(), pick()].slice(seed % 4));
-    const stripping = seed % 3 === 0 ? pick() : null;
-    cluster.keep = (write, id) => dropping.has(id) ? withoutIds(write) : write;
-    cluster.carry = (message) => message.from === stripping || message.to === stripping ? stripped(message) : message;
-    cluster.writeMs = () => 50 * random.next();
-    for (const id of cluster.voters) await cluster.start(id);
-    for (let round = 0; round < 12; round++) {
-      const [id, choice] = [pick(), random.next()];
-      if (choice < 0.6) await cluster.restart(id);
-      else if (choice < 0.8) await cluster.atLeader((leader) => leader.propose("x"));
-      else await cluster.atLeader((leader) => leader.transferLeadership(id));
-      await cluster.clock.advance(1_500 * random.next() ** 2);
+landingTest(
+  "storage ids: healthy hosts ignore no message, whatever their storages and their network keep",
+  async () => {
+    for (let seed = 1; seed <= times(300, 4); seed++) {
+      const random = seededRandom(seed);
+      const pick = (): number => 1 + Math.floor(5 * random.next());
+      await using cluster = new Cluster([1, 2, 3, 4, 5], { snapshotEvery: seed % 2 === 0 ? 3 : 1_000 }, seed);
+      const dropping = new Set([pick(), pick(), pick()].slice(seed % 4));
+      const stripping = seed % 3 === 0 ? pick() : null;
+      cluster.keep = (write, id) => dropping.has(id) ? withoutIds(write) : write;
+      cluster.carry = (message) => message.from === stripping || message.to === stripping ? stripped(message) : message;
+      cluster.writeMs = () => 50 * random.next();
+      for (const id of cluster.voters) await cluster.start(id);
+      for (let round = 0; round < 12; round++) {
+        const [id, choice] = [pick(), random.next()];
+        if (choice < 0.6) await cluster.restart(id);
+        else if (choice < 0.8) await cluster.atLeader((leader) => leader.propose("x"));
+        else await cluster.atLeader((leader) => leader.transferLeadership(id));
+        await cluster.clock.advance(1_500 * random.next() ** 2);
+      }
+      await cluster.assertServes();
+      assertEquals(cluster.warnings, [], `seed ${seed}`);
     }
-    await cluster.assertServes();
-    assertEquals(cluster.warnings, [], `seed ${seed}`);
-  }
-});
+  },
+);
 
 Deno.test("storage ids: a list is read back exactly, and a damaged one has no ids", () => {
   const ids = new Map([[2, "0123456789ab"], [Number.MAX_SAFE_INTEGER, "000000000000"]]);

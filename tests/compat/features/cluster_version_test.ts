@@ -2,11 +2,12 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
 import { left, right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { counter, service, startCounters, versionAfterLostDisk } from "./members.ts";
 import { MixedCluster, OLD } from "./mixed_cluster.ts";
 import { CURRENT, disguisedAs } from "./release.ts";
 
-Deno.test("only a cluster of stateMachineOf rises above the minimum", async () => {
+landingTest("only a cluster of stateMachineOf rises above the minimum", async () => {
   for (const [start, expected] of [[counter, MIN_PEER_VERSION], [service, SUPPORTED_VERSION]] as const) {
     await using cluster = new MixedCluster(CURRENT, 1);
     const members = await cluster.start<Awaited<ReturnType<typeof service>>>(start as typeof service);
@@ -14,7 +15,7 @@ Deno.test("only a cluster of stateMachineOf rises above the minimum", async () =
   }
 });
 
-Deno.test("the cluster version waits for the last old member, whoever leads", async () => {
+landingTest("the cluster version waits for the last old member, whoever leads", async () => {
   for (const leader of [1, OLD]) {
     await using cluster = new MixedCluster(disguisedAs(SUPPORTED_VERSION - 1), leader);
     const [{ node }] = await cluster.start(service);
@@ -24,9 +25,12 @@ Deno.test("the cluster version waits for the last old member, whoever leads", as
   }
 });
 
-Deno.test("the last old member can rejoin after losing its disk, because the cluster version waits for it", async () => {
-  assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1)), SUPPORTED_VERSION - 1);
-});
+landingTest(
+  "the last old member can rejoin after losing its disk, because the cluster version waits for it",
+  async () => {
+    assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1)), SUPPORTED_VERSION - 1);
+  },
+);
 
 Deno.test("the cluster version rises at once if that member returns upgraded", async () => {
   assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1), CURRENT), SUPPORTED_VERSION);

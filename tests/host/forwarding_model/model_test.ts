@@ -8,12 +8,12 @@
 // The quick tier visits 10,818 states, and the release tier 938,207 more. The tests require a minimum of states, not the
 // exact number, which a mutant would change even if no property caught it.
 import { assertGreater } from "@std/assert";
-import { releaseTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { search } from "./search.ts";
 
 const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b);
 
-Deno.test("forwarding model: commands take effect at most once, in order and as reported, and all end", () => {
+landingTest("forwarding model: commands take effect at most once, in order and as reported, and all end", () => {
   const states = [
     search({ calls: [2, 1], successors: [1, 2, 3], faults: [] }),
     search({ calls: [1, 1], successors: [3], faults: ["restart"] }),

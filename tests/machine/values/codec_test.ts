@@ -14,6 +14,7 @@ import { ValueDecoder } from "../../../effects/machine/values/decode.ts";
 import { encodeInChunks } from "../../../effects/machine/values/encode.ts";
 import { findUnkept } from "../../../effects/machine/values/unkept.ts";
 import { left, right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { describeGraph, drawGraph } from "./graphs.ts";
 import { SAMPLE, SAMPLE_TEXT } from "./sample.ts";
@@ -53,7 +54,7 @@ Deno.test("plain data is plain JSON, and JSON that looks like a tag stays what i
   }
 });
 
-Deno.test("deep, sparse and large values take bounded lines", () => {
+landingTest("deep, sparse and large values take bounded lines", () => {
   let list = null;
   for (let n = 0; n < 30_000; n++) list = { n, next: list };
   const sparse = Object.assign([], { 5: "a", 4_000_000_000: "b" });

@@ -13,6 +13,7 @@ import { type HostMachine, memoryHostStorage, type RunningHost, startHost } from
 import { adapterHooksOf } from "../../../effects/machine/adapter_hooks.ts";
 import * as raft from "../../../mod.ts";
 import { left, right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { describeGraph, drawGraph } from "./graphs.ts";
 
@@ -134,7 +135,7 @@ for (const [name, create] of Object.entries({ startHost: hosts, startNode: nodes
     await closeAll(shell, members);
   });
 
-  Deno.test(`${name} reports a value that it cannot keep with its path, before any snapshot`, async () => {
+  landingTest(`${name} reports a value that it cannot keep with its path, before any snapshot`, async () => {
     const apply: Machine["apply"] = (state, { value }) => {
       if (value === "store") state.log.push(new Map([["ann", { pattern: /a/ }]]));
       return [state, value === "reply" ? { errors: [new RangeError()] } : null];
@@ -191,7 +192,7 @@ Deno.test("startHost copies only what a read selects, and a function that throws
   await closeAll(shell, members);
 });
 
-Deno.test("startHost yields between large copies, and warns of them once", async () => {
+landingTest("startHost yields between large copies, and warns of them once", async () => {
   const fill: Machine["apply"] = (state) => (state.log = Array(260_000).fill(0), [state, state]);
   const shell = hosts({ ...KEEPER, apply: fill });
   const { clock } = shell;

@@ -9,16 +9,14 @@ import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
-let opened: ReturnType<typeof demoTimeline> | null = null;
-const demo = (): ReturnType<typeof demoTimeline> => opened ??= demoTimeline();
 
 /** The deciding vote of the election after the first leader's crash. */
 async function onlyVote(): Promise<number> {
-  return secondLeader(await demo());
+  return secondLeader(await demoTimeline());
 }
 
 landingTest("a fork without edits equals the original run", async () => {
-  const base = await demo();
+  const base = await demoTimeline();
   const view = new ForkedView(base, forkTimeline(base, { at: 100 }));
   assertEquals(view.length, base.length);
   for (const name of ["node", "message", "role", "term", "commit", "cause"] as const) {
@@ -33,7 +31,7 @@ landingTest("a fork without edits equals the original run", async () => {
 });
 
 test("dropping the deciding vote prevents the election", async () => {
-  const base = await demo();
+  const base = await demoTimeline();
   const vote = await onlyVote();
   const { node } = base.step(vote);
   const view = new ForkedView(base, forkTimeline(base, { at: vote - 1, drop: [vote] }));
@@ -54,7 +52,7 @@ test("dropping the deciding vote prevents the election", async () => {
 });
 
 test("an inserted Campaign sends vote requests, and every message links to its sending step", async () => {
-  const base = await demo();
+  const base = await demoTimeline();
   const at = firstStep(base, (number) => base.columns.commit[number - 1] >= 1);
   const node = base.nodes.find((id) => base.state(at).get(id)?.role === "follower") ?? 0;
   const view = new ForkedView(base, forkTimeline(base, { at, insert: [{ node, message: { type: "Campaign" } }] }));
@@ -75,7 +73,7 @@ test("an inserted Campaign sends vote requests, and every message links to its s
 });
 
 test("a fork can be forked, and every step of it can be shown", async () => {
-  const base = await demo();
+  const base = await demoTimeline();
   const vote = await onlyVote();
   const first = new ForkedView(base, forkTimeline(base, { at: vote - 1, drop: [vote] }));
   const second = new ForkedView(
@@ -90,7 +88,7 @@ test("a fork can be forked, and every step of it can be shown", async () => {
 });
 
 test("a step number past the end is rejected", async () => {
-  const base = await demo();
+  const base = await demoTimeline();
   const view = new ForkedView(base, forkTimeline(base, { at: 10 }));
   assertThrows(() => view.step(view.length + 1), RangeError, `There is no step ${view.length + 1}`);
 });

@@ -27,7 +27,7 @@ landingTest("the link of a random session restores its run and its position", ()
   }
 });
 
-Deno.test("a scenario's link has no actions, keeps its captions, and may change the seed", () => {
+landingTest("a scenario's link has no actions, keeps its captions, and may change the seed", () => {
   for (const preset of PRESETS) {
     const frames = framesOf(preset);
     assertEquals(formatLink({ preset, frames, cursor: 0 }), `#playground=${preset.id}&seed=1`);

@@ -24,15 +24,13 @@ import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");
-let opened: ReturnType<typeof demoTimeline> | null = null;
-const demo = (): ReturnType<typeof demoTimeline> => opened ??= demoTimeline();
 
 function found(timeline: Awaited<ReturnType<typeof demoTimeline>>, text: string, from = 0, backwards = false) {
   return right(find(timeline, text, { from, backwards }));
 }
 
 landingTest("all nodes start as followers in term 0", async () => {
-  const { changes, nodes, input, window } = stepDetails(await demo(), 0, 28);
+  const { changes, nodes, input, window } = stepDetails(await demoTimeline(), 0, 28);
   assertEquals([input, changes], ["Initial state", []]);
   assertEquals(nodes.map(({ id, role, running, term }) => [id, role, running, term]), [
     [1, "follower", true, 0],
@@ -43,7 +41,7 @@ landingTest("all nodes start as followers in term 0", async () => {
 });
 
 test("an election shows its reason, state changes and message outcomes", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const number = firstStep(timeline, (at) => timeline.columns.role[at - 1] === 3);
   const moment = stepDetails(timeline, number, 28);
   const leader = moment.nodes.find(({ id }) => id === moment.node);
@@ -59,7 +57,7 @@ test("an election shows its reason, state changes and message outcomes", async (
 });
 
 landingTest("every step's details are cloneable and name the input", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   for (let number = 1; number <= timeline.length; number += 7) {
     const moment = stepDetails(timeline, number, 28);
     assertEquals(structuredClone(moment), moment);
@@ -73,7 +71,7 @@ landingTest("every step's details are cloneable and name the input", async () =>
 });
 
 test("a crashed leader is shown as down until it restarts", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const [first, second] = timeline.runs.filter(({ node }) =>
     timeline.runs.filter((run) => run.node === node).length === 2
   );
@@ -83,7 +81,7 @@ test("a crashed leader is shown as down until it restarts", async () => {
 });
 
 test("the demo run elects a leader, loses it, and recovers", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const events = eventsOf(timeline);
   const [crash] = timeline.runs.filter(({ end }) => end === "cut");
   const successor = timeline.step(secondLeader(timeline)).node;
@@ -99,14 +97,14 @@ test("the demo run elects a leader, loses it, and recovers", async () => {
 });
 
 test("the leader's crash is diagnosed, and a run without timestamps is not", async () => {
-  const [{ cause }] = diagnoseTimeline(await demo()).findings;
-  const [{ node }] = (await demo()).runs.filter(({ end }) => end === "cut");
+  const [{ cause }] = diagnoseTimeline(await demoTimeline()).findings;
+  const [{ node }] = (await demoTimeline()).runs.filter(({ end }) => end === "cut");
   assertEquals(cause, { type: "Crashed", node, leader: true, times: 1 });
   assertEquals(diagnoseTimeline(await storyOf([{ type: "Tick", random: 0 }, { type: "Campaign" }])), NO_DIAGNOSIS);
 });
 
 test("the log window ends with the longest log", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const states = [...timeline.state(timeline.length).values()];
   const last = Math.max(...states.map(({ log }) => log.last.index));
   assertEquals(logWindow(states, 3), { from: last - 2, count: 3 });
@@ -114,7 +112,7 @@ test("the log window ends with the longest log", async () => {
 });
 
 test("search finds terms, nodes, message types, marks and steps in both directions", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const { columns, length, nodes } = timeline;
   const first = (holds: (at: number) => boolean): number => firstStep(timeline, (number) => holds(number - 1));
   assertEquals(found(timeline, "term 2"), first((at) => columns.term[at] === 2));
@@ -135,7 +133,7 @@ test("search finds terms, nodes, message types, marks and steps in both directio
 });
 
 test("searching an index finds the steps that propose, send, acknowledge and commit it", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const types: string[] = [];
   let commits = 0;
   for (let at = found(timeline, "index 3"); at !== null; at = found(timeline, "index 3", at)) {
@@ -148,7 +146,7 @@ test("searching an index finds the steps that propose, send, acknowledge and com
 });
 
 test("searching a ticket finds the request and its later rejection", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const at = firstStep(timeline, (number) => timeline.step(number).message.type === "Propose");
   const { message } = timeline.step(at);
   assertEquals(found(timeline, `ticket ${message.type === "Propose" ? message.ticket : ""}`), at);
@@ -187,7 +185,7 @@ test("appended, overwritten, truncated and committed entries are marked on the s
   const [cut] = stepDetails(withLongerLog(story), 3, 28).nodes;
   assertEquals(cut.marked, [3, 4]);
 
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const appends = firstStep(timeline, (at) => timeline.after(at).log.last.index > timeline.before(at).log.last.index);
   const { node, nodes } = stepDetails(timeline, appends, 28);
   assertEquals(nodes.map(({ id, marked }) => [id, marked]), nodes.map(({ id }) => [id, id === node ? [1] : []]));
@@ -214,7 +212,7 @@ async function storyOf(messages: readonly Message[]): Promise<Timeline> {
 }
 
 test("an invalid query lists the valid terms", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const problem = (text: string): string => {
     const step = find(timeline, text, { from: 0 });
     return E.isLeft(step) ? step.left : "understood";
@@ -232,7 +230,7 @@ test("an invalid query lists the valid terms", async () => {
 });
 
 test("searching a key finds each proposed write in turn", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const key = [..."abcdefgh"].find((key) => findKeyWrites(timeline, key).writes.length > 1) ?? "a";
   const [first] = findKeyWrites(timeline, key).writes.map(({ step }) => step).reverse();
   assertEquals(found(timeline, `key ${key}`), first);
@@ -244,7 +242,7 @@ test("searching a key finds each proposed write in turn", async () => {
 });
 
 test("a timestamp sets the search's starting point, and node:step uses the node's numbering", async () => {
-  const timeline = await demo();
+  const timeline = await demoTimeline();
   const { at } = timeline.columns;
   const from = firstStep(timeline, (number) => at[number - 1] >= at[0] + 1_500);
   assertEquals(found(timeline, "1.5 s"), from);

@@ -5,8 +5,14 @@ import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts"
 import { right } from "../../support/either.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
-/** The timeline of the demo run. */
-export async function demoTimeline(): Promise<Timeline> {
+let demo: Promise<Timeline> | null = null;
+
+/** The timeline of the demo. Recording it is slow, so the tests of an isolate share one. */
+export function demoTimeline(): Promise<Timeline> {
+  return demo ??= openDemo();
+}
+
+async function openDemo(): Promise<Timeline> {
   const folder = tempDirectory();
   await recordDemo(folder);
   return await timelineAt(folder);

@@ -89,7 +89,7 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
   });
 }
 
-Deno.test("a peer that stays down is printed once", async () => {
+landingTest("a peer that stays down is printed once", async () => {
   using d = deployment(ENTRANCES.startNode);
   await d.clock.waitFor(Promise.all(IDS.map((id) => d.start(id))));
   await d.clock.waitFor(d.processes.get(1)!.write());

@@ -181,7 +181,7 @@ for (const [name, origin, options] of COPIED) {
     }
   });
 
-  Deno.test(`a directory that has moved to ${name} starts, and empty processes join it`, async () => {
+  landingTest(`a directory that has moved to ${name} starts, and empty processes join it`, async () => {
     await using p = new Processes();
     const [storage] = await copiesOfSoleVoter(p, origin, 1);
     await p.deploy([THREE[0]], { ...options, storage }, () => THREE);

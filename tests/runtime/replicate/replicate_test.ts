@@ -30,7 +30,7 @@ describe("replicate", () => {
     assertEquals([seen, b.state, errors], [[1, 3, 6], 7, ["A store subscriber threw an error."]]);
   });
 
-  it("accepts only the actions that add no data while the disks are nearly full", async () => {
+  it("accepts only the actions that add no data while the disks are nearly full", LANDING, async () => {
     const world = simulatedWorld(3);
     const disks = world.ids.map(() => memoryDisk({ capacity: 1_000_000 }));
     const options = (id: number) => ({
@@ -289,7 +289,7 @@ describe("replicate", () => {
     assertEquals(await run(stores[0].read()), counts.reduce(add));
   });
 
-  it("skips the turn of a process that has gone", async () => {
+  it("skips the turn of a process that has gone", LANDING, async () => {
     const { clock, follower, isolate, leader, run } = await started(add, 0);
     await run(leader.dispatch(1));
     const { last } = leader.node.status();
@@ -414,7 +414,7 @@ describe("a new release of a replicate program", () => {
     assertEquals(await readAll(), [24, 24, 24]);
   });
 
-  it("with a higher appVersion, writes nothing that an older reducer could undo", async () => {
+  it("with a higher appVersion, writes nothing that an older reducer could undo", LANDING, async () => {
     const { clock, deploy, readAll, run, stores } = await deployment();
     await deploy(2, {}, (sum, by) => sum % 100 + by);
     await deploy(1, { appVersion: 1 });

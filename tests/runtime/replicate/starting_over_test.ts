@@ -210,7 +210,7 @@ landingTest("a process that gives way reports its requests, and starts no run be
   assertEquals(runs, [runs[0], runs[0]]);
 });
 
-Deno.test("setting data aside is atomic at every file operation", async () => {
+landingTest("setting data aside is atomic at every file operation", async () => {
   const outcomes = new Set<string>();
   for (let limit = 0, remaining = -1; remaining < 0; limit++) {
     const disk = raft.memoryDisk();

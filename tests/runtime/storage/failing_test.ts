@@ -10,6 +10,7 @@ import { freshDisk } from "./crash.ts";
 import { contentOf, FOLDER, open, watchedDisk } from "./opening.ts";
 import { entriesOf, persistOf } from "./persists.ts";
 import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 
 const OPERATIONS: readonly DiskOperationType[] = [
@@ -125,7 +126,7 @@ async function wrote(disk: MemoryDisk, count: number): Promise<boolean> {
 }
 
 for (const type of OPERATIONS) {
-  Deno.test(`synced data survives any failed ${type}, and later crashes`, async () => {
+  landingTest(`synced data survives any failed ${type}, and later crashes`, async () => {
     for (let seed = 1; seed <= times(3); seed++) {
       const { disk, done } = watchedDisk();
       await work(disk, seed);

@@ -6,6 +6,7 @@ import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { IS_UNLINKED } from "../../../../effects/base/disk/unlinked.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../../support/either.ts";
+import { landingTest } from "../../../support/tiers.ts";
 import { Cluster, type CounterNode } from "../cluster.ts";
 
 /** A disk whose open files keep working while `isLost`, and whose names are gone. */
@@ -80,7 +81,7 @@ Deno.test("a leader without its directory hands over, and follows without a new 
   await world.assertServes(leader, 101);
 });
 
-Deno.test("followers without their directories form no quorum for a write", async () => {
+landingTest("followers without their directories form no quorum for a write", async () => {
   await using world = await started(3);
   const { cluster, followers, leader, lost, run } = world;
   for (const { id } of followers) lost.add(id);
@@ -91,7 +92,7 @@ Deno.test("followers without their directories form no quorum for a write", asyn
   assertEquals(right(await run(leader.propose(1))), 3);
 });
 
-Deno.test("a cluster without any directory elects a leader that serves reads and backups", async () => {
+landingTest("a cluster without any directory elects a leader that serves reads and backups", async () => {
   await using world = await started(3);
   const { cluster, followers, leader, lost, run } = world;
   for (const id of cluster.members.keys()) lost.add(id);
