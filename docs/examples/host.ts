@@ -1,5 +1,5 @@
 // A program on `startHost`: a replicated key-value store with files, WebSockets on loopback, snapshots and
-// membership changes. Copy it together with the directory host/. docs/reference/start-host.md explains both.
+// membership changes. Copy it together with the directory host/.
 //
 //   deno run -A host.ts 1 --new
 //   curl -L localhost:7101/kv -d colour=red
@@ -8,7 +8,10 @@
 //   curl -L -X PUT localhost:7101/members/4
 //
 // Start the nodes 1, 2 and 3 in separate terminals, and omit --new at later starts. Each line of a request's body is one
-// command. DELETE removes a member.
+// command. Node N listens on port 7100 + N, or on PORT_N if that variable is set.
+//
+// DELETE removes a member, and answers as soon as the change is committed. The remaining nodes may not know that yet, so
+// before you stop a leader that has removed itself, wait until a write to them succeeds.
 //
 // A follower redirects each request to the leader. With --forward, it serves /kv itself.
 //
