@@ -95,6 +95,8 @@ export class Sessions {
   readonly #sessions = new Map<string, StoredSession>();
   readonly #changed = new Set<string>();
   #replies = new ReplyBudget();
+  /** The session that was stored last, unless its replies have been measured since. */
+  #newest: StoredSession | null = null;
   /** No key that was used after this age has been evicted. It is not replicated: a restore can only estimate it. */
   #forgottenAge = -Infinity;
 
@@ -133,6 +135,7 @@ export class Sessions {
    */
   expire(index: number): void {
     this.#evict(index);
+    this.#newest = null;
     for (const [name, session] of this.#replies.takeExcess(this.#time.replyBytes)) {
       // Marking the replies as acknowledged keeps their commands deduplicated.
       this.#sessions.set(name, { ...session, acknowledged: Math.max(...session.replies.keys()), replies: new Map() });
@@ -303,10 +306,13 @@ export class Sessions {
 
   /** Stores a session as the most recently used. */
   #put(name: string, session: StoredSession): void {
+    this.#changed.add(name);
+    // The commands of a client's batch follow each other, and moving a session costs more than applying most of them.
+    if (session === this.#newest) return;
+    this.#newest = session;
     this.#sessions.delete(name);
     this.#sessions.set(name, session);
     this.#replies.used(name, session);
-    this.#changed.add(name);
   }
 
   #newSession(index: number, digest: number): StoredSession {

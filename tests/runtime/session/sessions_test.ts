@@ -320,3 +320,15 @@ Deno.test("requests that are read just after a pause count as having arrived bef
   time += 60_000;
   assertEquals([earliestAfter(0), earliestAfter(10), earliestAfter(20)], [1_500, 1_500, 64_500]);
 });
+
+Deno.test("the replies of a session that is used before and after a timestamp count towards the budget", () => {
+  const { sessions, time } = timed({});
+  time.advance({ time: 10_001, rememberMs: 1_000, replyBytes: 6 });
+  sessions.judge(open, 1);
+  reply(sessions.judge(inSession(1, 1, "a"), 2), "four");
+  sessions.expire(3);
+  assertEquals(kept(sessions.judge(inSession(1, 1, "a"), 3)), "four");
+  reply(sessions.judge(inSession(1, 2, "b"), 4), "more");
+  sessions.expire(5);
+  assertEquals(kept(sessions.judge(inSession(1, 2, "b"), 5)), "AlreadyAcknowledged");
+});
