@@ -120,9 +120,10 @@ export function valuesOf(object: Container, keys: readonly string[]): readonly u
 function editObject(old: Container, patch: readonly Patch[], build: Build): Container {
   const removed = patch[1] as string[];
   const keys = removed.length === 0 ? KEYS.get(old)?.slice() ?? Object.keys(old) : withoutKeys(keysOf(old), removed);
-  const isSmall = keys.length < MIN_DICTIONARY_KEYS && removed.length === 0;
-  const result = isSmall ? { ...old } : {};
-  if (!isSmall) { for (const key of keys) define(result, key, old[key]); }
+  // A spread is several times slower once it has seen many shapes. Unlike it, `Object.assign` would set the prototype.
+  const isAssignable = keys.length < MIN_DICTIONARY_KEYS && removed.length === 0 && !Object.hasOwn(old, "__proto__");
+  const result: Container = isAssignable ? Object.assign({}, old) : {};
+  if (!isAssignable) { for (const key of keys) define(result, key, old[key]); }
   let isOrdered = true;
   for (let i = 2; i < patch.length; i += 2) {
     const key = patch[i] as string;
