@@ -59,6 +59,8 @@ const MAX_DEPTH = 500;
 
 function isTooDeep(text: string | undefined): boolean {
   if (text === undefined || text.length <= 2 * MAX_DEPTH) return false;
+  // Counting is many times faster than the scan below, and rules out most long values.
+  if (countOf("[", text) + countOf("{", text) <= MAX_DEPTH) return false;
   let depth = 0;
   let isString = false;
   for (let i = 0; i < text.length; i++) {
@@ -70,4 +72,11 @@ function isTooDeep(text: string | undefined): boolean {
     else if ((character === "[" || character === "{") && ++depth > MAX_DEPTH) return true;
   }
   return false;
+}
+
+/** Stops counting once the count exceeds `MAX_DEPTH`. */
+function countOf(bracket: string, text: string): number {
+  let count = 0;
+  for (let at = text.indexOf(bracket); at >= 0 && count <= MAX_DEPTH; at = text.indexOf(bracket, at + 1)) count++;
+  return count;
 }

@@ -51,7 +51,8 @@ Deno.test("jsonCodec limits nesting to 500 levels and ignores brackets in string
   for (const value of [nested(500), [text, text], Array.from({ length: 2_000 }, () => ({}))]) {
     assertEquals(codec.decode(codec.encode(value)), E.right(value));
   }
-  for (const value of [nested(501), [text, nested(500)]]) {
+  const alternating = JSON.parse(`${'[{"a":'.repeat(250)}[]${"}]".repeat(250)}`);
+  for (const value of [nested(501), [text, nested(500)], alternating]) {
     assertThrows(() => codec.encode(value), RangeError, "at most 500 levels deep");
   }
 });
