@@ -8,6 +8,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import { withAnySignal } from "../../base/abortable.ts";
 import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
 import { CLOCK, DURATION, FUNCTION, LOGGER, RANDOM, required, STRING, STRINGS } from "../../base/options/types.ts";
+import { Slab } from "../../wire/slab.ts";
 import { bearer } from "../http/bearer.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
@@ -101,6 +102,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   readonly #batchers = new Map<string, Batcher>();
   /** Watches whose start position is not fixed yet. */
   readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
+  readonly #bodies = new Slab();
   #lastHeaders: { readonly token: string | undefined; readonly headers: CallHeaders } | undefined;
 
   constructor(options: ClientOptions<Command, Reply, Query, Answer>) {
@@ -165,7 +167,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       // The token is fetched now, because it may depend on the caller's async context.
       const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request);
       // A copy, because the call may wait in a queue while the codec reuses its buffer.
-      return { request, body: new Uint8Array(body), headers, signal, timeoutMs };
+      return { request, body: this.#bodies.copy(body), headers, signal, timeoutMs };
     }, invalidRequest);
     if (E.isLeft(prepared)) return prepared;
     const { body, headers, request, signal, timeoutMs } = prepared.right;

@@ -21,6 +21,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { Slab } from "../../wire/slab.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import { type Endpoint, type HttpCall, type HttpService, readOptions, writeOptions } from "../http/front_end.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
@@ -81,7 +82,8 @@ function propose<Command, Reply, Query, Answer>(
     const identified: SessionRequestOptions = {
       timeoutMs,
       idempotencyKey: key && batch ? `${key}.${number}` : key,
-      ...session && { [IN_SESSION]: { ...session, sequence: session.acknowledged + number } },
+      [IN_SESSION]: session &&
+        { session: session.id, acknowledged: session.acknowledged, sequence: session.acknowledged + number },
     };
     return node.propose(command, identified);
   };
@@ -202,6 +204,7 @@ function encoded<A>(codec: Codec<A>, value: A): Either<HttpProblem, Bytes> {
 const MAX_BATCH_RESPONSE_BYTES = 4 * 1024 * 1024;
 
 const ENCODER = new TextEncoder();
+const REPLIES = new Slab();
 
 /** Without the option, a batch is refused, because it would carry commands past middleware that checks the body. */
 function isBatch({ batches }: { readonly batches: boolean }, parameters: Parameters): Either<HttpProblem, boolean> {
@@ -249,7 +252,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
           return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
         }
         size += bytes.right.length;
-        return { tag: 200, bytes: new Uint8Array(bytes.right) }; // a copy, because a codec may reuse its buffer
+        return { tag: 200, bytes: REPLIES.copy(bytes.right) }; // a copy, because a codec may reuse its buffer
       });
       if (session !== null) answers.push({ tag: 200, bytes: ENCODER.encode(session) });
       const executed = kind === "write" ? "perhaps" : "no";
@@ -296,7 +299,7 @@ async function openSession<Command, Reply, Query, Answer>(
 function sessionOf<Command, Reply, Query, Answer>(
   node: ServedNode<Command, Reply, Query, Answer>,
   parameters: Parameters,
-): Either<HttpProblem, { readonly session: number; readonly acknowledged: number } | undefined> {
+): Either<HttpProblem, { readonly id: number; readonly acknowledged: number } | undefined> {
   const name = parameters.get("session") ?? "new";
   if (name === "new" && !parameters.has("acknowledged")) return E.right(undefined);
   const [, id, history] = /^(\d{1,15})\.(.+)$/.exec(name) ?? [];
@@ -310,5 +313,5 @@ function sessionOf<Command, Reply, Query, Answer>(
     const reason = own === null ? "NoLeader" : "SessionExpired";
     return E.left(sessionProblem({ type: "Rejected", reason, leader: O.none }, "write"));
   }
-  return E.right({ session: Number(id), acknowledged: Number(count) });
+  return E.right({ id: Number(id), acknowledged: Number(count) });
 }
