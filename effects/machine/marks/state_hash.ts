@@ -52,9 +52,12 @@ const FLOAT = new DataView(new ArrayBuffer(8));
 type Fields = Readonly<Record<string, unknown>>;
 type Collection = Map<unknown, unknown> | Set<unknown>;
 
+/** The methods that `ReadonlyMap` and `ReadonlySet` share. */
+const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbol.iterator];
+
 /**
- * Sees into every value that the default codec keeps, and into the public fields of instances. It ignores the order of a `Map`
- * or a `Set` too. Returns null if a getter throws.
+ * Sees into every value that the default codec keeps, into the entries of other collections, and into the public fields of any
+ * other instance. It ignores the order of a collection's entries too. Returns null if a getter throws.
  */
 export function hashValue(state: unknown, kind: "sample" | "whole", index: number): string | null {
   try {
@@ -114,6 +117,7 @@ class Walk {
   /** If set, the walk takes the hashes of nested objects from it. */
   readonly #hashOfMember: ((object: object) => number) | undefined;
   readonly #keys = new Map<Fields, readonly string[]>();
+  readonly #converted = new Map<object, Collection>();
   /** A sample may reach one large collection many times, for example through a parent in each record. */
   readonly #picks = new Map<object, Map<number, readonly unknown[]>>();
   /** The objects from the root to the current one. */
@@ -132,14 +136,15 @@ class Walk {
     if (typeof value !== "object" || value === null) return left;
     if (this.#isExact && depth >= MAX_DEPTH) return -1;
     checkDepth(depth);
+    const collection = this.#isExact ? this.#asCollection(value) : null;
     if (Array.isArray(value)) {
       if (value.length > left) return -1;
       for (let i = 0; i < value.length && left >= 0; i++) left = this.budgetAfter(value[i], left, depth + 1);
     } else if (this.#isExact && isBinary(value)) {
       left -= Math.floor(value.byteLength / CHARS_PER_VALUE);
-    } else if (this.#isExact && isCollection(value)) {
-      if (value.size > left) return -1;
-      for (const member of value) if (left >= 0) left = this.budgetAfter(member, left, depth + 1);
+    } else if (collection !== null) {
+      if (collection.size > left) return -1;
+      for (const member of collection) if (left >= 0) left = this.budgetAfter(member, left, depth + 1);
     } else if (this.#isExact || isPlain(value)) {
       const keys = this.#keysOf(value as Fields);
       for (let i = 0; i < keys.length && left >= 0; i++) {
@@ -170,8 +175,21 @@ class Walk {
     if (isInstance(value, Date)) return mix(TAG.date, hashNumber(value.getTime()));
     if (!this.#isExact) return TAG.other;
     if (isBinary(value)) return this.#hashBinary(value, budget);
-    if (isCollection(value)) return this.#hashCollection(value, budget, depth + 1);
+    const collection = this.#asCollection(value);
+    if (collection !== null) return this.#hashCollection(collection, budget, depth + 1);
     return this.#hashObject(value as Fields, budget, depth + 1);
+  }
+
+  /**
+   * The fields of a library's collection, such as a map of Immutable.js, depend on its history, and so differ after a restore.
+   * It therefore counts as a `Map` of its entries. The keys of a list are its indexes, so its order still matters.
+   */
+  #asCollection(value: object): Collection | null {
+    if (isInstance(value, Map) || isInstance(value, Set)) return value;
+    if (!isLikeCollection(value)) return null;
+    const map = this.#converted.get(value) ?? new Map(value.entries());
+    if (map.size >= MIN_CACHED_KEYS) this.#converted.set(value, map);
+    return map;
   }
 
   /** The budget of each member. The exact walk also pays for the collection, or it would follow a cycle to its full depth. */
@@ -305,8 +323,9 @@ function maxItems(budget: number): number {
   return Math.floor(Math.max(Math.min(budget, VALUES_PER_ITEM), budget / VALUES_PER_ITEM));
 }
 
-function isCollection(value: object): value is Collection {
-  return isInstance(value, Map) || isInstance(value, Set);
+function isLikeCollection(value: object): value is ReadonlyMap<unknown, unknown> {
+  return COLLECTION_METHODS.every((name) => typeof Reflect.get(value, name) === "function") &&
+    Number.isSafeInteger(Reflect.get(value, "size"));
 }
 
 function isBinary(value: object): value is ArrayBuffer | ArrayBufferView {

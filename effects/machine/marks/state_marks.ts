@@ -45,12 +45,11 @@ export function hashAtOnce(...of: Parameters<typeof hashReplica>): string | null
 function* hashEncoded(replica: Replica, stateCodec: StateCodec, index: number): Generator<void, string | null> {
   try {
     const bytes = replica.save();
-    const hashOfBytes = checksum(bytes).toString(16);
-    yield;
+    // `decode` may load the bytes into the running database. After a pause, that would undo the commands applied meanwhile.
     const decoded = orThrow("The state", logCodec("stateCodec", stateCodec).decode(bytes));
     yield;
     const hashOfValue = hashValue(decoded, "whole", index);
-    return hashOfValue === null ? null : `${hashOfBytes}:${hashOfValue}`;
+    return hashOfValue === null ? null : `${checksum(bytes).toString(16)}:${hashOfValue}`;
   } catch {
     return null; // The next snapshot, or its next load, reports the codec's failure.
   }

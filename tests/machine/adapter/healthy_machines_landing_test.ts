@@ -1,0 +1,64 @@
+// Deterministic machines whose replicas differ inside. Marks must not stop them.
+import { assertEquals } from "@std/assert";
+import * as Immutable from "immutable";
+import { type HostMachine, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
+import { hashValue } from "../../../effects/machine/marks/state_hash.ts";
+import { SimulatedClock } from "../../../mod.ts";
+import { right } from "../../support/either.ts";
+import { jsonOf } from "../check/machines.ts";
+import { inShell, SHELLS } from "./shells.ts";
+
+type Flags = Immutable.Map<string, boolean>;
+
+/** A map that has once had nine keys iterates in the order of their hashes. A restored small one appends each new key. */
+const flags: HostMachine<Flags, string, number> = {
+  initial: Immutable.Map(),
+  apply: (state, key) => [state.has(key) ? state.delete(key) : state.set(key, true), state.size],
+  stateCodec: jsonOf((state: Flags) => [...state], (entries: [string, boolean][]) => Immutable.Map(entries)),
+};
+
+for (const shell of SHELLS) {
+  Deno.test(`${shell} restarts although a library's map has another order after a restore`, async () => {
+    await inShell(shell, flags, async ({ members, start }) => {
+      for (const key of "abcdefghijabcdefg") await members[1].propose(key);
+      await members[1].snapshot();
+      for (const key of "cba") await members[1].propose(key);
+      await start(1, flags);
+      assertEquals([...(await members[1].read()).keys()].sort().join(""), "abchij");
+    });
+  });
+}
+
+Deno.test("a library's collection is hashed by its entries, of which a list's include the indexes", () => {
+  const hashOf = (value: unknown) => hashValue({ value }, "whole", 1);
+  const rows = (): object[] => Array.from({ length: 20 }, (_, n) => ({ n }));
+  assertEquals(hashOf(Immutable.Set(rows())), hashOf(Immutable.Set(rows().reverse())));
+  const different = [
+    Immutable.List([1, 2]),
+    Immutable.List([2, 1]),
+    Immutable.Set([1, 2]),
+    Immutable.Set([1, 3]),
+    Immutable.Map({ a: Immutable.Map({ b: 1 }) }),
+    Immutable.Map({ a: Immutable.Map({ b: 2 }) }),
+    Immutable.Record({ a: 0 })({ a: 1 }),
+    Immutable.Record({ a: 0 })({ a: 2 }),
+  ];
+  assertEquals(new Set([null, ...different.map(hashOf)]).size, different.length + 1);
+});
+
+Deno.test("marks undo no command if decode loads a snapshot into the running database", async () => {
+  const database = { count: 0 };
+  const machine: HostMachine<typeof database, null, number> = {
+    initial: database,
+    apply: (state) => [state, ++state.count],
+    stateCodec: jsonOf(({ count }) => count, (count) => Object.assign(database, { count })),
+  };
+  const clock = new SimulatedClock();
+  const host = await startHost({ id: 1, voters: [1], storage: memoryHostStorage(), send() {}, machine, clock });
+  await clock.waitFor(host.waitForLeader());
+  for (let count = 1; count <= 300; count++) {
+    assertEquals(right(await clock.waitFor(host.propose(null))), count);
+    await clock.advance(50);
+  }
+  await clock.waitFor(host.close());
+});
