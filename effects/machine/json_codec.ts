@@ -4,10 +4,15 @@ import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
 import type { Codec } from "./state_machine.ts";
+import { isTagged } from "./values/format.ts";
 
 const ENCODER = new TextEncoder();
 const LENIENT_DECODER = new TextDecoder();
 const STRICT_DECODER = new TextDecoder("utf-8", { fatal: true });
+
+const NOT_JSON =
+  "The value is not JSON. If it was written by valueCodec or by a machine without a codec, it has something " +
+  "that JSON cannot hold, such as an undefined field. Use valueCodec in place of jsonCodec to read it.";
 
 /**
  * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes.
@@ -37,7 +42,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
       try { // `E.tryCatch` would allocate a closure for every command on every node
         if (bytes.length > 0) parsed = parseJson(decodeUtf8(bytes));
       } catch (error) {
-        return E.left(String(error));
+        return E.left(isTagged(bytes) ? NOT_JSON : String(error));
       }
       const decoded = type.decode(parsed);
       return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
