@@ -9,10 +9,13 @@ import { O, pipe } from "../fp_ts.ts";
 import { type Choice, codeOf, formatChoice, isForCluster } from "./choice.ts";
 import { isCheckable, isSameState, type Mark, type MarkKind, marksToCheck, marksToStore, withMark } from "./mark.ts";
 import type { ReplayStart } from "./mark.ts";
-import { differenceAmong, type PeerDifference, type Verdict, verdictOf } from "./peers.ts";
+import { differenceAmong, isInDoubt, type PeerDifference, type Verdict, verdictOf } from "./peers.ts";
 
 /** A split stops a node only after this many periods between marks, so that every peer has learned of it by then. */
 export const SPLIT_PERIODS = 3;
+
+/** A node in doubt serves for this many periods, because the mark that confirms its state is usually on its way. */
+export const DOUBT_PERIODS = 0.4;
 
 /** What a node keeps across restarts. */
 export interface StoredGuard {
@@ -56,6 +59,8 @@ export interface Guard extends StoredGuard {
   readonly kind: MarkKind;
   readonly choice: Option<Choice>;
   readonly standing: Standing;
+  /** Since when a voter has another state, without a majority on this node's side. */
+  readonly doubtSince: Option<number>;
   /** The last report of each member. It outlasts the connection, because a peer that has stopped is still a witness. */
   readonly reports: ReadonlyMap<NodeId, GuardReport>;
 }
@@ -67,7 +72,7 @@ export type GuardEvent =
   /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
   | { readonly type: "Restored"; readonly from: Option<NodeId> }
   | { readonly type: "Heard"; readonly from: NodeId; readonly report: GuardReport }
-  /** Follows each mark and report, and recurs while the node is suspended. `periodMs` is the usual time between marks. */
+  /** Follows each mark and report, and recurs while `isWaiting`. `periodMs` is the usual time between marks. */
   | {
     readonly type: "Compare";
     readonly members: readonly NodeId[];
@@ -99,7 +104,16 @@ const STORE: GuardAction = { type: "Store" };
 export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
   const { applied, cluster, commit, id, kinds } = start;
   const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
-  const guard: Guard = { ...stored, id, cluster, kind: kinds.running, choice, standing: SERVING, reports: new Map() };
+  const guard: Guard = {
+    ...stored,
+    id,
+    cluster,
+    kind: kinds.running,
+    choice,
+    standing: SERVING,
+    doubtSince: O.none,
+    reports: new Map(),
+  };
   if (O.isSome(choice) && choice.value.node !== id && formatChoice(choice.value) !== stored.obeyed) {
     // An empty node has nothing to replace. It gets the chosen state from the leader.
     if (commit === 0) return [startOver(guard), [STORE]];
@@ -133,6 +147,11 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
 /** Whether the state has a history that the node vouches for. */
 export function takesMarks({ standing }: Guard): boolean {
   return standing.type === "Serving" || standing.type === "Suspended";
+}
+
+/** Whether time, or a change of the members, may change the standing without any new mark. */
+export function isWaiting({ doubtSince, standing }: Guard): boolean {
+  return standing.type === "Suspended" || O.isSome(doubtSince);
 }
 
 export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
@@ -190,23 +209,34 @@ function restore(guard: Guard, from: Option<NodeId>): GuardStep {
 /** Forgets the history of the state, and notes that the choice has been obeyed. */
 function startOver(guard: Guard): Guard {
   const obeyed = pipe(guard.choice, O.match(() => guard.obeyed, formatChoice));
-  return { ...guard, ...NOTHING_STORED, obeyed, standing: SERVING };
+  return { ...guard, ...NOTHING_STORED, obeyed, standing: SERVING, doubtSince: O.none };
 }
 
-function compare(before: Guard, event: Extract<GuardEvent, { type: "Compare" }>): GuardStep {
+type Compare = Extract<GuardEvent, { type: "Compare" }>;
+
+function compare(before: Guard, event: Compare): GuardStep {
   const { members, now, periodMs, voters } = event;
   const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
   // Nodes get a choice one after the other. Those that lack it so far must not stop the chosen node, which they will copy.
   const { choice } = reportOf(guard);
   const verdict = verdictOf(guard.id, marksOf(guard, (report) => choice === "" || report.choice === choice), voters);
-  if (verdict === null) {
-    const isDisputed = verdictOf(guard.id, marksOf(guard, () => true), voters) !== null;
-    return [{ ...guard, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING }, []];
-  }
+  if (verdict === null) return [withoutVerdict(guard, event), []];
   if (verdict.type === "Outvoted") return convict(guard, verdict, []);
   const since = (guard.standing.type === "Suspended" ? O.toNullable(guard.standing.splitSince) : null) ?? now;
   if (now - since >= SPLIT_PERIODS * periodMs) return convict(guard, verdict, [{ type: "TakeSnapshot" }]);
   return [{ ...guard, standing: { type: "Suspended", splitSince: O.some(since) } }, []];
+}
+
+/**
+ * If only silent voters can decide, either side may be wrong, so both refuse requests. That costs no more than a verdict
+ * would, because the side that is right has no quorum without them. Neither stops, so that a returning voter can decide.
+ */
+function withoutVerdict(guard: Guard, { now, periodMs, voters }: Compare): Guard {
+  const marks = marksOf(guard, () => true);
+  const doubtSince = isInDoubt(guard.id, marks, voters) ? O.some(O.toNullable(guard.doubtSince) ?? now) : O.none;
+  const isDisputed = verdictOf(guard.id, marks, voters) !== null ||
+    pipe(doubtSince, O.exists((since) => now - since >= DOUBT_PERIODS * periodMs));
+  return { ...guard, doubtSince, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING };
 }
 
 function convict(guard: Guard, refusal: Verdict, first: readonly GuardAction[]): GuardStep {

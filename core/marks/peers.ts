@@ -48,7 +48,7 @@ export function tallyVotes(own: string, votes: Votes, voters: readonly NodeId[])
 
 /**
  * Judges each of the node's marks, the latest first. A later match settles nothing, because a sample may have missed the
- * difference. Returns null if the node may serve.
+ * difference. Returns null if the node may keep running.
  */
 export function verdictOf(
   id: NodeId,
@@ -64,6 +64,16 @@ export function verdictOf(
     return [{ type: "Outvoted", mark: { ...own, hash }, majority: tally.majority.toSorted((a, b) => a - b) }];
   });
   return verdicts.find(({ type }) => type === "Outvoted") ?? verdicts.at(-1) ?? null;
+}
+
+/** Whether a voter has had another state than this node, and no majority has had this node's state then or since. */
+export function isInDoubt(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]>, voters: readonly NodeId[]): boolean {
+  for (const own of (marks.get(id) ?? []).toReversed()) {
+    const votes = votesOf(comparableWith(own, marks));
+    if (tallyVotes(own.hash, votes, voters).type === "Confirmed") return false;
+    if ([...votes].some(([peer, hash]) => voters.includes(peer) && !isSameState(hash, own.hash))) return true;
+  }
+  return false;
 }
 
 /** The first of the node's marks for which any peer has another state, even if that decides nothing. */

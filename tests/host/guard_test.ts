@@ -165,6 +165,18 @@ testWithEnv("guard: a chosen replay replaces the log, once, so new members get i
   assertEquals([cluster.sent.filter(({ type }) => type === "StateRequest").length, cluster.stops.size], [asked, 0]);
 });
 
+landingTest("guard: two hosts that differ refuse requests, and wait for the third to decide", async () => {
+  await using cluster = await new GuardCluster(IDS).begin((id) => id === IDS[0] ? CHANGED : OLD);
+  await cluster.stop(IDS[1]);
+  await cluster.write();
+  await cluster.clock.advance(60_000);
+  assertEquals(cluster.running.size, 2);
+  for (const host of cluster.running.values()) assertMatch(JSON.stringify(left(await host.read())), /"Suspended"/);
+  await cluster.deploy(IDS[1], OLD);
+  await cluster.clock.advance(15_000);
+  assertEquals([[...cluster.stops.keys()], await cluster.write(), cluster.leader()?.state], [[IDS[0]], true, "a.a."]);
+});
+
 Deno.test("guard: a reply that is ready only after the node was suspended is withheld", async () => {
   await using cluster = await new GuardCluster([1, 2]).begin((id) => id === 1 ? CHANGED : OLD);
   await cluster.write();

@@ -17,16 +17,20 @@ export interface RefusalContext {
 
 export const RUNBOOK = "See docs/guides/troubleshooting.md#replicas-differ.";
 
+/** Follows the alarm about peers that differ. */
+export const MARKS_ADVICE: string = "A node whose state has no majority stops, and its error says how to continue. " +
+  `If a voter is down, start it with the old code, because the others may refuse requests until it decides. ${RUNBOOK}`;
+
 /** The first sentence says what differs. `explain` recognizes it in a log. */
 export function describeRefusal(guard: Guard, refusal: Refusal, { failingTest, options }: RefusalContext): string {
   const changedOptions = options === undefined ? "" : `a change of ${options}, `;
   return [
     `Integrity problem on node ${guard.id}: ${describeEvidence(refusal)}.`,
     "The node has stopped, so that it serves no wrong data.",
+    ...refusal.type === "Split" ? [] : ["To undo a change, start the old code with the old options."],
     "The likely causes are a release that has changed what a logged command does, the initial state or a codec, " +
     `${changedOptions}a clock or a random number in \`apply\`, a read that changes the state, or another version of the ` +
     "runtime, whose `Math` may round differently.",
-    ...refusal.type === "Split" ? [] : ["To undo a change, start the old code with the old options."],
     ...describeChoices(guard, refusal),
     failingTest,
     RUNBOOK,
@@ -70,6 +74,8 @@ function describeChoices(guard: Guard, refusal: Refusal): readonly string[] {
       ? [`To copy the majority's state, start this node with ${variable(refusal.majority[0])} in its environment.`]
       : [],
     `To give every node the state of this one, restart all nodes with ${variable(guard.id)} in their environment.`,
+    ...refusal.type === "Split" ? [] : ["That is the state which its present code replays."],
+    "It may contradict replies that clients have got, so copy the stored data first.",
     ...mayReadChoice() ? [] : [`Deno then needs --allow-env=${KEEP_STATE}.`],
     ...isStale ? ["The value that the variable has now belongs to another error."] : [],
   ];

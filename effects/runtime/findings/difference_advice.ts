@@ -5,9 +5,6 @@ export const FAILING_TEST: string = "To get a failing test of a machine of `stat
   "directory, and call `checkMachine(machine, { history: await readHistory(copy), withTime })`. Omit `withTime` if the " +
   "machine has none, and pass the old machine as `previous` if it has changed.";
 
-export const MARKS_ADVICE: string =
-  `A node whose state has no majority stops, and its error says how to continue. ${RUNBOOK}`;
-
 /** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
 export function replicaAdvice(protocols: readonly string[]): string {
   if (protocols.includes("resp")) {

@@ -4,9 +4,11 @@ import { O } from "../../../core/fp_ts.ts";
 import { type Choice, formatChoice, parseChoice } from "../../../core/marks/choice.ts";
 import {
   codeFor,
+  DOUBT_PERIODS,
   type Guard,
   type GuardEvent,
   type GuardStep,
+  isWaiting,
   NOTHING_STORED,
   reportOf,
   SPLIT_PERIODS,
@@ -87,8 +89,12 @@ landingTest(
             "",
           );
           const majority = majorityOf(known, cluster.voters);
-          const expected = own === SILENT || majority === own || (majority === null && canDecide(known, cluster.voters))
+          const isOpposed = [...known.slice(0, cluster.voters.length)].some((state) => ![own, SILENT].includes(state));
+          const isOpen = majority === null && canDecide(known, cluster.voters);
+          const expected = own === SILENT || majority === own || (isOpen && !isOpposed)
             ? ["Serving", "Serving"]
+            : isOpen
+            ? ["Suspended", "Suspended"]
             : majority === null
             ? ["Suspended", "Refused TakeSnapshot Store Stop"]
             : ["Refused Store Stop", "Refused Store Stop"];
@@ -97,8 +103,12 @@ landingTest(
           if (`${found}` !== `${expected}`) {
             assertEquals(found, expected, `node ${guard.id} of ${known}, ${cluster.voters}`);
           }
-          // What a node does not know never stops a state that has a majority.
-          assert(majorityOf(states, cluster.voters) !== own || found[1] === "Serving", states);
+          // What a node does not know never stops a state that has a majority, and it serves once it knows all.
+          if (majorityOf(states, cluster.voters) === own) {
+            const all = guards.filter((peer) => peer !== guard).map(heard);
+            const informed = after(early, compare(cluster, SPLIT_PERIODS), ...all, compare(cluster, SPLIT_PERIODS));
+            assert(outcome(informed) === "Serving", states);
+          }
           seen.add(found[0]);
         }
       }
@@ -106,6 +116,24 @@ landingTest(
     assertEquals(seen.size, 3);
   },
 );
+
+Deno.test("a node in doubt serves briefly, and again once a majority has had its state at that or a later entry", () => {
+  const cluster = { members: [1, 2, 3], voters: [1, 2, 3] };
+  const doubting = after([running(1, "a"), []], heard(running(2, "b")), compare(cluster, 10));
+  const suspended = after(doubting, compare(cluster, 10 + DOUBT_PERIODS));
+  const confirmedAt = (index: number): GuardStep => {
+    const [third] = after([running(3, SILENT), []], marked(index, "c"));
+    const marks = [mark(4, { hash: "a" }), ...third.marks].toSorted((a, b) => a.index - b.index);
+    return after([{ ...suspended[0], marks }, []], heard(third), compare(cluster, 20));
+  };
+  assertEquals([doubting, suspended, confirmedAt(3), confirmedAt(5)].map(outcome), [
+    "Serving",
+    "Suspended",
+    "Suspended",
+    "Serving",
+  ]);
+  assertEquals([doubting, confirmedAt(5)].map(([guard]) => isWaiting(guard)), [true, false]);
+});
 
 /** The guards after every node has heard all others, and has waited. */
 function settled({ states, ...cluster }: Cluster): readonly Guard[] {

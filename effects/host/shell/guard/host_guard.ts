@@ -5,7 +5,7 @@ import * as guards from "../../../../core/marks/guard.ts";
 import { hasMark, type Mark, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { describeDifference, describeRefusal, RUNBOOK } from "../../../machine/marks/describe_refusal.ts";
+import { describeDifference, describeRefusal, MARKS_ADVICE } from "../../../machine/marks/describe_refusal.ts";
 import { readChoice } from "../../../machine/marks/keep_state.ts";
 import { decodeGuard, encodeGuard } from "../../../machine/marks/stored_marks.ts";
 import type { Replica } from "../../../machine/replica.ts";
@@ -96,7 +96,7 @@ export class HostGuard {
     this.#add(this.#marker.tick(applied, mayMark));
     this.#reports.tick(node);
     this.#copy?.tick(node);
-    this.#isCompareDue ||= this.#guard.standing.type === "Suspended";
+    this.#isCompareDue ||= guards.isWaiting(this.#guard);
   }
 
   reportFor(message: PeerMessage, node: Node): string | undefined {
@@ -159,7 +159,7 @@ export class HostGuard {
     this.#give({ type: "Compare", members, voters, now: this.#marker.now, periodMs: this.#marker.periodMs });
     const difference = guards.differenceOf(this.#guard);
     if (difference !== null && !this.#hasWarned) {
-      this.#parts.warn(`has found an integrity problem: ${describeDifference(difference)}. ${RUNBOOK}`);
+      this.#parts.warn(`has found an integrity problem: ${describeDifference(difference)}. ${MARKS_ADVICE}`);
     }
     this.#hasWarned = difference !== null;
   }

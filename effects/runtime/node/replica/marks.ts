@@ -10,6 +10,7 @@ import {
   type GuardAction,
   type GuardEvent,
   type GuardStep,
+  isWaiting,
   type Refusal,
   reportOf,
   startGuard,
@@ -120,7 +121,7 @@ export class Marks {
     // Each new mark is exchanged at once. This repeats an exchange that a peer has missed.
     const isDue = now - this.#exchangedAt >= this.#schedule.baseMs;
     if (isDue) this.#exchange();
-    if (isDue || this.#guard.standing.type === "Suspended") this.#compare();
+    if (isDue || isWaiting(this.#guard)) this.#compare();
   }
 
   /** Call when a peer's snapshot has replaced the state. `from` is the donor of a repair. */

@@ -72,6 +72,49 @@ Deno.test("without a majority, every node refuses requests at once, and stops af
   for (const error of service.refusals.values()) assertNotMatch(error, /To undo/);
 });
 
+/** A careless rollout has passed node 1, which had nothing to replay, and has halted at node 2. */
+async function haltedAtSecondNode(): Promise<Service> {
+  const service = await Service.started(fee(2));
+  await service.write(3);
+  await service.settle();
+  await service.wait(service.node(1).compact());
+  await service.start(1, fee(3));
+  await service.start(2, fee(3));
+  await service.refusal(2);
+  await service.write(1);
+  await service.settle();
+  return service;
+}
+
+Deno.test("two nodes that differ refuse requests, and wait for the third to decide", async () => {
+  await using service = await haltedAtSecondNode();
+  await service.clock.advance(20 * PERIOD_MS);
+  for (const node of [service.node(1), service.node(3)]) {
+    const requests = [node.read(null), node.read(null, { consistency: "stale" }), node.propose(2), node.backup()];
+    for (const result of await service.wait(Promise.all(requests))) {
+      assertMatch(JSON.stringify(left(result as never)), /differs/);
+    }
+  }
+  assertEquals(service.stopped, [2]);
+  assertMatch(service.alarms.at(-1)!.message, /If a voter is down, start it with the old code/);
+
+  await service.start(2, fee(2));
+  await service.refusal(1);
+  await service.start(1, fee(2));
+  await service.settle();
+  for (const id of IDS) assertEquals((await service.state(id)).rows["row 4"], { amount: 4, fee: 8 });
+});
+
+Deno.test("two nodes that differ stop if the third is removed, so that one state can be chosen", async () => {
+  await using service = await haltedAtSecondNode();
+  await service.wait(service.node(3).changeMembers({ remove: [2] }));
+  await service.refusal(1);
+  const keep = choicesIn(await service.refusal(3)).at(-1);
+  for (const id of [3, 1]) await service.start(id, fee(2), { keep });
+  await service.settle();
+  for (const id of [1, 3]) assertEquals((await service.state(id)).rows["row 4"], { amount: 4, fee: 8 });
+});
+
 Deno.test("a digest makes no node overwrite another", async () => {
   const code = (percent: number): Options => {
     const inner = raft.stateMachineOf(fee(percent));
