@@ -53,6 +53,13 @@ function isExactPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || value === null;
 }
 
+/** It keeps the problem apart from the advice, which depends on who cannot read the value. */
+export class NotPlainJson extends TypeError {
+  constructor(readonly problem: string, advice: string) {
+    super(`${problem} ${advice}`);
+  }
+}
+
 /**
  * Writes what a member or a client of 0.15.0 can read, exactly as that release does. It drops `undefined` fields, the sign of
  * zero, null prototypes and the sharing of objects. It throws a `TypeError` for any other value that JSON would change.
@@ -66,7 +73,7 @@ export function encodePlainJson(value: unknown, advice: string): Bytes {
     lost = "a cycle, or a value that is nested this deeply";
   }
   if (lost === null) return toJsonBytes(value);
-  throw new TypeError(`JSON cannot hold ${lost}. ${advice}`);
+  throw new NotPlainJson(`JSON cannot hold ${lost}.`, advice);
 }
 
 /** It visits every value of a snapshot while the node is blocked, so it uses plain loops. */

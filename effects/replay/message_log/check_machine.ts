@@ -203,7 +203,7 @@ function encodeCommands(commands: Iterable<unknown>, replica: Replica, hasCodec:
     try {
       return { data: replica.encode(command), given };
     } catch (cause) {
-      throw new Error(`A host would refuse commands[${i}]: ${reasonOf(cause)}`, { cause });
+      throw new Error(`A node would refuse commands[${i}]: ${reasonOf(cause)}`, { cause });
     }
   });
 }

@@ -5,10 +5,10 @@
 // A client writes it whenever JSON would change a value, and falls back on JSON if the node refuses it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { reasonOf } from "../../base/problem.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { plainJsonOf } from "../../machine/values/codecs.ts";
 import { isTagged } from "../../machine/values/format.ts";
+import { NotPlainJson } from "../../machine/values/plain_json.ts";
 
 export const VALUES_TYPE = "application/vnd.raftfold.values";
 
@@ -32,7 +32,8 @@ export function codecFor<A>(request: Request, codec: Codec<A>): Codec<A> {
     try {
       return plain.encode(value);
     } catch (error) {
-      throw new TypeError(`${reasonOf(error)} A node sends them only to a client that accepts ${VALUES_TYPE}.`);
+      if (!(error instanceof NotPlainJson)) throw error;
+      throw new TypeError(`${error.problem} A node sends such a value only to a client that accepts ${VALUES_TYPE}.`);
     }
   };
   return { ...plain, encode };

@@ -194,7 +194,7 @@ function startStoppedNodes(trouble: Trouble): Steps {
   const lastResort = needsRecovery(trouble, running) && !needsRecovery(trouble, survivors)
     ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
     : `If a node is gone for good, ${removals(down.length === 1 ? down : ["ID"], protocols)}.`;
-  return step(down, (nodes) => `Start ${nodes}. ${caution}${lastResort}`);
+  return step(down, (nodes) => `Start ${nodes}. ${caution}${lastResort} If a node stops again, its log says why.`);
 }
 
 /** A recording also ends if the next process waits before it starts its node. */

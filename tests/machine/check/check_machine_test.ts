@@ -123,7 +123,7 @@ Deno.test("checkMachine refuses a call that would check nothing", () => {
     [machine, { commands: "put" }, "`commands` must be an array"],
     [machine, { log: Promise.resolve("") }, "Await it first"],
     [machine, { commands, view: "sum" }, "`view` must be a function"],
-    [machine, { commands: [1, /a/] }, "A host would refuse commands[1]: command is an instance of RegExp"],
+    [machine, { commands: [1, /a/] }, "A node would refuse commands[1]: command is an instance of RegExp"],
     [undefined, { commands }, "`machine` must be an object"],
   ];
   for (const [given, options, message] of refusals) {
