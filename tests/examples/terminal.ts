@@ -51,8 +51,8 @@ function openTerminal(cwd: string, env: Record<string, string>) {
     new WritableStream({ write: (text) => void (output += text) }),
   );
   return {
-    /** Everything since the last command began. */
-    output: (): string => output.replace(/\nexit code \d+\n/, ""),
+    /** Everything since the last command began. Its last line ends with it, even if a background program prints more. */
+    output: (): string => output.replace(/\nexit code \d+\n/, "\n"),
     async type(command: string): Promise<number> {
       output = "";
       await input.write(new TextEncoder().encode(`{ ${command}\n} </dev/null 2>&1; printf '\\nexit code %d\\n' $?\n`));
