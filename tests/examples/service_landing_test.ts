@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "
 import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
-import { landingTest, RELEASE, runsReleaseTests, testsIf } from "../support/tiers.ts";
+import { landingTest, RELEASE, releaseTest, runsReleaseTests, testsIf } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
 import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
@@ -21,7 +21,8 @@ async function runTests(cwd: string, file: string, expectedCode: number): Promis
   }));
 }
 
-landingTest("the service guide and its later releases are strict TypeScript", async () => {
+// The landing tier checks these files in tests/installing/jsr_test.ts, together with the other programs of the manual.
+releaseTest("the service guide and its later releases are strict TypeScript", async () => {
   const cwd = saveServiceGuide();
   await succeed(cwd, Deno.execPath(), "check", CONFIG, ...Array.from(Deno.readDirSync(cwd), ({ name }) => name));
 });

@@ -14,6 +14,7 @@ import { spawnProcess } from "../support/process.ts";
 import { waitFor } from "../support/wait.ts";
 import { readFragments } from "../examples/fragments.ts";
 import { readLessons } from "../examples/lessons.ts";
+import { saveServiceGuide } from "../examples/service_guide.ts";
 import { followLesson, relocation } from "../examples/terminal.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
@@ -92,6 +93,7 @@ describe("the package from JSR", LANDING, () => {
     for (const { code, name } of readFragments()) await Deno.writeTextFile(`${project}/${name}`, code);
     cpSync(new URL("docs/deploy/app", ROOT), `${project}/app`, { recursive: true });
     copyExampleHost(project);
+    cpSync(saveServiceGuide(), `${project}/service`, { recursive: true });
     saveLessons(`${project}/lessons`);
     reference = await readReference();
     await Deno.mkdir(`${project}/reference`);

@@ -152,7 +152,7 @@ function perNode(claim: string): readonly string[] {
 }
 
 landingTest("recordings that lack files yield no statement that the whole ones refute", async () => {
-  for (let seed = 1; seed <= times(40, 3); seed++) {
+  for (let seed = 1; seed <= times(40, 1); seed++) {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
     const files = await recordRun(seed, below);

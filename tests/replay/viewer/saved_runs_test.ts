@@ -10,6 +10,7 @@ import { buildTimeline, EditError, forkTimeline, type Timeline } from "../../../
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { narrate } from "../../../effects/replay/viewer/playground/narrate.ts";
+import { PRESETS } from "../../../effects/replay/viewer/playground/presets.ts";
 import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -44,7 +45,8 @@ function countFates(timeline: Timeline): readonly number[] {
   return ["unknown", "lost", "down"].map((fate) => fates.filter((one) => one === fate).length);
 }
 
-const SEEDS = Array.from({ length: times(300, 21) }, (_, i) => i + 1);
+/** Consecutive seeds use different presets. */
+const SEEDS = Array.from({ length: times(300, PRESETS.length) }, (_, i) => i + 1);
 
 landingTest("a saved session has the state of every node, and the fate of every message", async () => {
   for (const seed of SEEDS) {

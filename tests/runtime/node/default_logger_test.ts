@@ -3,7 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { stub } from "@std/testing/mock";
 import * as raft from "../../../mod.ts";
 import { right } from "../../support/either.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { pipeWorld } from "../transport/pipes.ts";
 
 const IDS = [1, 2, 3];
@@ -68,7 +68,8 @@ function deployment(start: typeof ENTRANCES[string]) {
 }
 
 for (const [name, start] of Object.entries(ENTRANCES)) {
-  landingTest(`${name} prints nothing through a start, a rolling restart and a shutdown`, async () => {
+  const test = name === "startNode" ? landingTest : releaseTest;
+  test(`${name} prints nothing through a start, a rolling restart and a shutdown`, async () => {
     for (const gapMs of [0, 1_500]) {
       using d = deployment(start);
       await d.clock.waitFor(Promise.all(IDS.map((id) => d.start(id, id * gapMs))));

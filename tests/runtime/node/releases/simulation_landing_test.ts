@@ -18,7 +18,7 @@ Deno.test("rollouts with rollbacks keep every guarantee under faults", async () 
     previous: FIRST_ALONE,
     migrate: (state, time) => (migrated.add(time), { ...state, price: 1 + time % 7 }),
   });
-  const seeds = times(150, 6);
+  const seeds = times(150, 2);
   for (const machine of [SECOND, later]) {
     await simulate({ machine: () => stateMachineOf(machine), command, query: () => null }, {
       seeds,

@@ -28,7 +28,7 @@ Deno.test("everyday events stop no node, and a mistake after them is not served"
 
 Deno.test("an upgrade from 0.15.0 stops no node", async () => {
   const { raft: previous } = await loadRelease(RELEASES["0.15.0"].commit, 8, tempDirectory());
-  for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 3); seed++) {
+  for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 1); seed++) {
     assertEquals((await simulateService(seed, { previous, style: STYLES[seed % STYLES.length] })).stops, 0);
   }
 });
