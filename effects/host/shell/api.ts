@@ -159,10 +159,11 @@ export interface RunningHost<State = undefined, Command = never, Reply = never> 
   waitForLeader(options?: HostRequestOptions): Promise<Either<HostFailure, HostLeader>>;
   /** Replicates a command, and returns a copy of the machine's reply. */
   propose(command: Command, options?: HostRequestOptions): Promise<Either<HostFailure, Reply>>;
+  /** Like `read()`, but copies only the result of `select`, which must not change the state. Use it if the state is large. */
+  read<Part>(select: (state: State) => Part, options?: HostRequestOptions): Promise<Either<HostFailure, Part>>;
+  // This overload is the last, because `ReturnType` and a function that takes `host.read` see only that one.
   /** Returns a copy of a state that includes every command that was acknowledged before the call. */
   read(options?: HostRequestOptions): Promise<Either<HostFailure, State>>;
-  /** Like `read`, but copies only the result of `select`, which must not change the state. Use it if the state is large. */
-  read<Part>(select: (state: State) => Part, options?: HostRequestOptions): Promise<Either<HostFailure, Part>>;
   /**
    * Makes all changes atomically, and returns the new members once it is safe to stop the removed nodes. `addVoters`
    * also promotes learners, and `addLearners` also demotes voters. Repeating a change is harmless.

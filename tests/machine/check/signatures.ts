@@ -1,7 +1,7 @@
-// The signatures of `stateMachineOf` and `checkMachine`. These functions are only compiled.
+// The signatures of `stateMachineOf`, `checkMachine` and `host.read`. These functions are only compiled.
 import { flow, pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
-import type { HostMachine } from "../../../effects/host/mod.ts";
+import type { HostMachine, RunningHost } from "../../../effects/host/mod.ts";
 import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
 import { type Codec, jsonCodec, type NodeHistory, type StateMachine, stateMachineOf } from "../../../mod.ts";
 
@@ -188,4 +188,10 @@ export function checksHistories(): number {
   // @ts-expect-error: the machine has no such command
   checkMachine(holds, { history, withTime, commands: [{ type: "close" }] });
   return checkMachine(holds, { history, withTime, previous: holds, commands: [{ type: "hold", seconds: 1 }] }).state;
+}
+
+export async function readsOfHost(host: RunningHost<{ n: number }, Add, string>): Promise<readonly number[]> {
+  const retry = <Result>(request: () => Promise<Result>): Promise<Result> => request();
+  const [whole, part] = [await retry(host.read), await host.read((state) => state.n)];
+  return whole._tag === "Right" && part._tag === "Right" ? [whole.right.n, part.right] : [];
 }
