@@ -12,9 +12,21 @@ import { mayRead, mayWrite } from "../platform/permissions.ts";
 export function pinDirectory(path: string, alternatives: readonly string[] = []): () => string {
   const id = idOf(path);
   if (id === null) return () => path;
-  const real = O.toNullable(O.tryCatch(() => fs.realpathSync(resolve(path)))) ?? path;
-  const paths = [...new Set([path, real, ...alternatives])];
+  const paths = [...new Set([path, realPathOf(path), ...alternatives])];
   return () => paths.find((candidate) => idOf(candidate) === id) ?? path;
+}
+
+/**
+ * For a directory whose files are opened by one fixed path, as those of SQLite are. Returns its real path if `path` leads
+ * through a link. Any other path stays as it is, because a relative one outlasts the renaming of the working directory.
+ */
+export function withoutLinks(path: string): string {
+  const real = realPathOf(path);
+  return real !== resolve(path) && idOf(real) !== null ? real : path;
+}
+
+function realPathOf(path: string): string {
+  return O.toNullable(O.tryCatch(() => fs.realpathSync(resolve(path)))) ?? path;
 }
 
 /** The device and inode, or null if the directory is missing or Deno would prompt for it. */

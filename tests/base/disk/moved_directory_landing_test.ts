@@ -1,7 +1,10 @@
 // Both shells keep writing to their directory when the path that named it no longer leads there.
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
+import { isUnlinked } from "../../../effects/base/disk/unlinked.ts";
+import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { right } from "../../support/either.ts";
 import { runDeno } from "../../support/process.ts";
 import { LANDING, testsIf } from "../../support/tiers.ts";
 
@@ -56,4 +59,18 @@ test("snapshots outlast a deleted link, and a working directory that is deleted,
   const { stderr, stdout } = await runDeno(["run", "-qA", config, `${root}/main.js`, root]);
   const changes = ["release deleted", "link deleted", "working directory changed", "working directory renamed"];
   assertEquals(stdout.trim().split("\n"), changes.map((name) => `${name} 1 1 3 false`), stderr);
+});
+
+test("an SQLite store tells a deleted link from a deleted directory", async () => {
+  const [shared, release] = [tempDirectory(), tempDirectory()];
+  Deno.symlinkSync(shared, `${release}/data`);
+  const store = right(await sqliteStore({ folder: `${release}/data/kv` }));
+  try {
+    Deno.removeSync(`${release}/data`);
+    assertEquals(isUnlinked(store.durability), false);
+    Deno.removeSync(`${shared}/kv`, { recursive: true });
+    assertEquals(isUnlinked(store.durability), true);
+  } finally {
+    await store.close();
+  }
 });

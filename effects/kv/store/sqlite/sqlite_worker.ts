@@ -10,6 +10,7 @@ import { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../base/bytes.ts";
+import { withoutLinks } from "../../../base/disk/pinned_directory.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import { accessAdvice, describeFileError, withAccessAdvice } from "../../../base/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
@@ -107,10 +108,11 @@ class DatabaseWorker {
   #openFolder(request: Open): Opened {
     this.#folder = request.folder;
     this.#cacheBytes = request.cacheBytes;
-    this.#lock = lockFolder(request.folder);
+    this.#lock = lockFolder(request.folder); // creates the directory
+    this.#folder = withoutLinks(request.folder);
     try {
-      const { isOnlyOne, isRestored, unused, ...own } = findDatabase(request.folder);
-      const files = this.#files = new DatabaseFiles(request.folder, own);
+      const { isOnlyOne, isRestored, unused, ...own } = findDatabase(this.#folder);
+      const files = this.#files = new DatabaseFiles(this.#folder, own);
       if (isRestored) files.advance();
       else files.abandonNext();
       const opened = this.#open();
