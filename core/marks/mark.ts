@@ -9,7 +9,7 @@ import type { Log } from "../log.ts";
  * - `part`: a sample of a state that has no codec of its own. For a small state, that is all of it.
  * - `full`: all of such a state.
  * - `decoded`: the bytes of a snapshot, and the value that the `stateCodec` decodes from them.
- * - `digested`: the bytes of a snapshot, and the machine's `digest`.
+ * - `digested`: all of a state without a codec, or else the bytes of a snapshot, and the machine's `digest`.
  * - `sample`, `whole` and `digest` were stored by 0.15.0. A start checks them, but no node takes them.
  */
 export type MarkKind = "part" | "full" | "decoded" | "digested" | "sample" | "whole" | "digest";

@@ -72,6 +72,11 @@ export function hashState(state: unknown, kind: "sample" | "whole", index: numbe
   return orNull(() => hashTree(new Walk(mix(0, index), false), state, kind));
 }
 
+/** Whether `value` has no cycle, and at most `maxValues` values if its shared objects are unfolded. */
+export function isTreeWithin(value: unknown, maxValues: number): boolean {
+  return new Walk(0, true).budgetAfter(value, maxValues, 0) >= 0;
+}
+
 /** The state has a cycle, or is too deep or too large as a tree. That does not depend on which objects are shared. */
 class NotATree extends Error {}
 
@@ -81,7 +86,7 @@ function hashTree(walk: Walk, state: unknown, kind: "sample" | "whole"): string 
 }
 
 /** Each round hashes every object with the last hashes of its members. Equal hashes count once, so sharing has no effect. */
-function hashGraph(root: unknown): string {
+export function hashGraph(root: unknown): string {
   const objects: object[] = [];
   const positions = new ObjectMap<number>();
   let hashes: readonly number[] = [];

@@ -76,6 +76,11 @@ export function encodePlainJson(value: unknown, advice: string): Bytes {
   throw new NotPlainJson(`JSON cannot hold ${lost}.`, advice);
 }
 
+/** Whether `encodePlainJson` accepts a value that has no cycle. */
+export function isPlainJson(value: unknown): boolean {
+  return findNonJson(value) === null;
+}
+
 /** It visits every value of a snapshot while the node is blocked, so it uses plain loops. */
 function findNonJson(value: unknown): string | null {
   if (value === null || typeof value === "string" || typeof value === "boolean") return null;

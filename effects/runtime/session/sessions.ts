@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
+import { comparableReply } from "../../machine/marks/comparable_reply.ts";
 import { checksum } from "../../wire/checksum.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
@@ -176,7 +177,7 @@ export class Sessions {
     let sum = 0;
     for (const { replies, used } of this.#sessions.values()) {
       for (const { reply, sequence } of replies.values()) {
-        sum = sum + Math.imul(checksum(reply) + 1, 2 * (used + sequence) + 1) >>> 0;
+        sum = sum + Math.imul(checksum(comparableReply(reply)) + 1, 2 * (used + sequence) + 1) >>> 0;
       }
     }
     return this.#sessions.size === 0 ? "" : sum.toString(16);

@@ -5,7 +5,7 @@ import { checksum } from "../../../wire/checksum.ts";
 /**
  * Hashes a stream of chunks. If equal states always produce the same snapshot chunks, a state machine can implement
  * `digest()` as `digestOf(this.snapshot())`. That excludes JSON of objects whose keys may be in another order on another
- * node. The hash detects accidents and is not cryptographic.
+ * node, and the snapshots of `stateMachineOf` without a `stateCodec`, which show which objects are shared. The hash detects accidents and is not cryptographic.
  *
  * @category State machines
  */

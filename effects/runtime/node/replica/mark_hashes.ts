@@ -27,14 +27,15 @@ export function hasFixedRules(machine: object): boolean {
 
 /** Captures the state before its first `await`. Resolves with null if the state cannot be hashed. */
 export async function hashMachine(machine: MarkedMachine, kind: MarkKind, index: number): Promise<string | null> {
-  if (kind !== "digest" && kind !== "digested") {
-    return await adapterHooksOf(machine)?.marking?.hash(kind, index) ?? null;
-  }
+  const marking = adapterHooksOf(machine)?.marking;
+  if (kind !== "digest" && kind !== "digested") return await marking?.hash(kind, index) ?? null;
   const digest = async (): Promise<string> => String(await machine.digest?.());
   if (kind === "digest") return await digest();
-  const [ofBytes, ofValue] = await Promise.all([hashSnapshot(machine), digest()]);
+  // The bytes of the default codec show which objects are shared, and healthy replicas may differ in that.
+  const hashing = marking?.state === "plain" ? marking.hash("full", index) : hashSnapshot(machine);
+  const [ofState, ofDigest] = await Promise.all([hashing, digest()]);
   // A digest may be long, may contain a colon, and may even be the user's data.
-  return `${ofBytes}:${crc32(ofValue).toString(16)}`;
+  return ofState === null ? null : `${ofState}:${crc32(ofDigest).toString(16)}`;
 }
 
 /** The result does not depend on where the chunks end. */

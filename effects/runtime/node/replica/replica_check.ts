@@ -6,6 +6,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { byIndex, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
+import { comparableReply } from "../../../machine/marks/comparable_reply.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import { MIN_PEER_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
@@ -96,7 +97,7 @@ export class ReplicaCheck {
     const reply = this.#sampling.count < MAX_REPLY_SAMPLES_PER_SECOND ? batch.lastReply() : null;
     if (reply === null) return;
     this.#sampling.count++;
-    this.#record(reply.index, replyDigest(reply.bytes));
+    this.#record(reply.index, replyDigest(comparableReply(reply.bytes)));
   }
 
   /** Call when a snapshot has replaced the state. */
