@@ -2,6 +2,7 @@
 // program, and a snapshot of 0.15.0 has dropped the `undefined` fields. Comparisons of replies ignore that, as marks do.
 import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { decodeValue } from "../values/decode.ts";
 import { isTagged } from "../values/format.ts";
 import { isPlainJson, toJsonBytes } from "../values/plain_json.ts";
@@ -20,6 +21,10 @@ export function comparableReply(data: Bytes): Bytes {
   const comparable = converted.get(data) ?? O.toNullable(O.tryCatch(() => convert(decodeValue(data)))) ?? data;
   converted.set(data, comparable);
   return comparable;
+}
+
+export function equalReplies(a: Bytes, b: Bytes): boolean {
+  return equalBytes(a, b) || equalBytes(comparableReply(a), comparableReply(b));
 }
 
 function convert(reply: unknown): Bytes {

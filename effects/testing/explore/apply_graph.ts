@@ -6,6 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
+import { equalReplies } from "../../machine/marks/comparable_reply.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import { seededRandom } from "../../base/random/random.ts";
 import { position } from "../../replay/checks/invariants/entries.ts";
@@ -71,16 +72,16 @@ export class ApplyGraph {
   async divergence<Command, Reply, Query, Answer>(
     app: App<Command, Reply, Query, Answer>,
   ): Promise<Divergence | null> {
-    const known = new Map<string, { readonly reply: string; readonly path: readonly Step[] }>();
+    const known = new Map<string, { readonly reply: Bytes; readonly path: readonly Step[] }>();
     for (const path of this.paths()) {
       for (const { place, reply, steps } of await repliesAlong(app, path)) {
         const before = known.get(place);
         if (before === undefined) known.set(place, { reply, path: path.slice(0, steps) });
-        else if (before.reply !== reply) {
+        else if (!equalReplies(before.reply, reply)) {
           const [index, term] = place.split("/");
+          const [one, other] = [before.reply, reply].map(describeBytes);
           return {
-            sentence:
-              `the reply to entry ${index} of term ${term} is ${before.reply} on one node and ${reply} on another`,
+            sentence: `the reply to entry ${index} of term ${term} is ${one} on one node and ${other} on another`,
             paths: [
               `One node applied ${describePath(before.path)}.`,
               `The other node applied ${describePath(path.slice(0, steps))}.`,
@@ -96,7 +97,7 @@ export class ApplyGraph {
 interface ObservedReply {
   /** The index and the term of the command. */
   readonly place: string;
-  readonly reply: string;
+  readonly reply: Bytes;
   /** The number of steps taken along the path. */
   readonly steps: number;
 }
@@ -128,7 +129,7 @@ async function repliesAlong<Command, Reply, Query, Answer>(
 async function applyEntries<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
   entries: readonly Entry[],
-): Promise<readonly (readonly [place: string, reply: string])[]> {
+): Promise<readonly (readonly [place: string, reply: Bytes])[]> {
   const given = entries.filter(({ type, data }) => type === "normal" && data.length > 0);
   const commands = given.map(({ data }): Command => {
     const command = machine.codec.command.decode(data);
@@ -144,7 +145,7 @@ async function applyEntries<Command, Reply, Query, Answer>(
     made.push(...await machine.apply({ commands: commands.slice(start, i + 1), index, records: () => [] }));
     start = i + 1;
   }
-  return given.map((entry, i) => [position(entry), describeBytes(machine.codec.reply.encode(made[i]))]);
+  return given.map((entry, i) => [position(entry), new Uint8Array(machine.codec.reply.encode(made[i]))]);
 }
 
 // A state machine may write each chunk into the same memory.

@@ -1,9 +1,11 @@
-// Deterministic machines whose replicas differ inside. Marks must not stop them.
-import { assertEquals } from "@std/assert";
+// Deterministic machines whose replicas differ inside. Marks must not stop them, and simulations must pass them.
+import { assertEquals, assertGreater } from "@std/assert";
 import * as Immutable from "immutable";
 import { type HostMachine, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
 import { hashValue } from "../../../effects/machine/marks/state_hash.ts";
-import { SimulatedClock } from "../../../mod.ts";
+import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts";
+import { simulate } from "../../../effects/testing/sim/simulate.ts";
+import { SimulatedClock, stateMachineOf } from "../../../mod.ts";
 import { right } from "../../support/either.ts";
 import { jsonOf } from "../check/machines.ts";
 import { inShell, SHELLS } from "./shells.ts";
@@ -61,4 +63,21 @@ Deno.test("marks undo no command if decode loads a snapshot into the running dat
     await clock.advance(50);
   }
   await clock.waitFor(host.close());
+});
+
+const NO_TAGS: readonly string[] = [];
+
+/** A restored list of tags is no longer the constant, so replicas differ in what their replies share. */
+const tagging: HostMachine<readonly string[], null, unknown> = {
+  initial: [],
+  apply: (last) => [NO_TAGS, [last, NO_TAGS]],
+};
+const taggingApp = { machine: () => stateMachineOf(tagging), command: () => null };
+
+Deno.test("simulate passes a machine whose replies share a constant", async () => {
+  assertGreater((await simulate(taggingApp, { seeds: 1, seconds: 5, shrinkRuns: 0 })).requests.answered, 0);
+});
+
+Deno.test("explore passes a machine whose replies share a constant", async () => {
+  assertExplored(await explore({ nodes: 1, terms: 2, proposals: 2, crashes: 1, snapshots: 1 }, { app: taggingApp }));
 });

@@ -1,7 +1,7 @@
 // Checks a run by comparing the commands that replicas apply with the responses that clients receive.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { equalBytes } from "../../../base/bytes.ts";
+import { equalReplies } from "../../../machine/marks/comparable_reply.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import { OperationLog, strictlyIncreasingTime, WRITE_MODES } from "../../history/operation_log.ts";
@@ -148,7 +148,7 @@ function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, repor
   for (const { node, reply, bytes } of operation.replies) {
     if (position === 0) {
       report("Lasting Writes", `node ${node} acknowledged ${describeOperation(operation)}, but no node has applied it`);
-    } else if (!equalBytes(bytes, sequence.commands[position - 1].reply)) {
+    } else if (!equalReplies(bytes, sequence.commands[position - 1].reply)) {
       const sentence = `node ${node} replied ${show(reply)} to ${
         describeOperation(operation)
       }, but the state machine gave a different reply`;
@@ -227,7 +227,7 @@ async function checkFinalStates<C, R, Q, A>(
     const reply = await applySingle(reference, decode(), { index, time });
     for (const { name, machine } of restored) {
       const theirs = await applySingle(machine, decode(), { index, time });
-      if (equalBytes(reply, theirs)) continue;
+      if (equalReplies(reply, theirs)) continue;
       const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ${
         show(reply)
       }`;

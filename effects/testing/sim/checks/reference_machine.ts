@@ -7,7 +7,7 @@ import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation } from "./order.ts";
 import type { ClientOperation, ObservedAnswer, Read } from "../../history/client_operation.ts";
 import { deepEqual, show } from "./values.ts";
-import { equalBytes } from "../../../base/bytes.ts";
+import { equalReplies } from "../../../machine/marks/comparable_reply.ts";
 import type { AppliedCommand, TimeAdvance } from "./sequence.ts";
 
 /**
@@ -65,7 +65,7 @@ async function applyAndCompare<C, R, Q, A>(
   report: ReportViolation,
 ): Promise<void> {
   const reference = await applySingle(machine, command, { index, time });
-  if (equalBytes(reference, reply)) return;
+  if (equalReplies(reference, reply)) return;
   const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${
     show(command)
   }, but the reference machine replied ${show(reference)}`;

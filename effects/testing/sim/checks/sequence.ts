@@ -3,7 +3,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Switch } from "../../../../core/releases/rollout.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { show } from "./values.ts";
-import { equalBytes } from "../../../base/bytes.ts";
+import { equalReplies } from "../../../machine/marks/comparable_reply.ts";
 
 /** A command that was applied. */
 export interface AppliedCommand<Command> {
@@ -127,7 +127,7 @@ export class Sequence<Command> {
         describeCommand(first)
       } on node ${first.by}`;
       this.#report("Equal Replicas", sentence);
-    } else if (!equalBytes(first.reply, reply)) {
+    } else if (!equalReplies(first.reply, reply)) {
       const [ours, theirs] = [reply, first.reply].map((bytes) => show(bytes));
       this.#report(
         "Equal Replicas",
