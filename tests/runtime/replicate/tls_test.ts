@@ -61,7 +61,7 @@ landingTest("a certificate for another node is refused with the name that it nee
   await assertRejects(() => replicate(cluster.options(1), add, 0), StartFailure, "DNS:node-1.raftfold");
 });
 
-releaseTest("tls accepts PEM text, also from a Buffer or with escaped line breaks", async () => {
+landingTest("tls accepts PEM text, also from a Buffer or with escaped line breaks", async () => {
   const [authority, cluster] = [makeAuthority("test"), freeAddresses(3)];
   const forms = [String, (pem: string) => Buffer.from(pem), (pem: string) => pem.replaceAll("\n", "\\n")];
   await using stack = new AsyncDisposableStack();

@@ -6,6 +6,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
+import { Buffer } from "node:buffer";
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import type { Socket as RawSocket } from "node:net";
 import {
@@ -348,7 +349,8 @@ export interface TlsFiles {
 
 const PEM: OptionType = {
   name: "a path or PEM text",
-  is: (source) => typeof source === "string" && source !== "",
+  // Node's own `tls` takes the Buffer that `readFileSync` returns, so JavaScript programs pass one here too.
+  is: (source) => (typeof source === "string" || Buffer.isBuffer(source)) && source.length > 0,
   isRequired: true,
   isSecret: true,
 };
