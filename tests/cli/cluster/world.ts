@@ -57,16 +57,17 @@ export class World {
     return reservation.addresses.map((address, i) => `${i + 1}=${address}`).join(",");
   }
 
-  /** Starts a node, or returns the error on the left. */
+  /** Starts a node, or returns the error on the left. `startNode` may be that of an older release. */
   async tryToStart(
     flags: ServeFlags,
+    startNode: typeof startRaftKvNode = startRaftKvNode,
   ): Promise<E.Either<Problem, RaftKvNode>> {
     const quick = { electionMs: "200", heartbeatMs: "20", http: "127.0.0.1:0", resp: "127.0.0.1:0" };
     const started = await pipe(
       serveCommand.parse({ data: this.path(`${flags.id}`), ...quick, ...flags }),
       E.flatMap(settingsOf),
       TE.fromEither,
-      TE.flatMap((settings) => startRaftKvNode(settings, { logger: silentLogger })),
+      TE.flatMap((settings) => startNode(settings, { logger: silentLogger })),
     )();
     if (E.isRight(started)) this.#running.add(started.right);
     return started;

@@ -58,7 +58,11 @@ for (const ephemeralMember of [false, true]) {
     let index = 1;
     while (!standbys.includes((await workers.event("run", index)).worker)) index++;
     assertGreater(workers.events("run")[index].value, first.value);
-    assertEquals(workers.stderr, "");
+    // A leader warns if it loses its majority, because one holder closes before the standby of another has connected.
+    assertEquals(
+      workers.stderr.replaceAll(/^warn .* aborted because connections to other voters closed.*\n/gm, ""),
+      "",
+    );
   }, [ephemeralMember ? "node" : "deno"]);
 }
 

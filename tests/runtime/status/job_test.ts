@@ -204,15 +204,12 @@ landingTest(
   },
 );
 
-releaseTest(
-  "doctor names a voter that has never been seen at once, but exits with 0 during a staggered start",
-  async () => {
-    await using served = await servedJob(3, 2);
-    const output = new CapturedOutput();
-    assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 0, output.lines[0]);
-    assertMatch(output.lines[0], /^Node 3 is unreachable/);
-  },
-);
+releaseTest("doctor names the founder for which a new cluster waits, and exits with 1", async () => {
+  await using served = await servedJob(3, 2);
+  const output = new CapturedOutput();
+  assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 1, output.lines[0]);
+  assertMatch(output.lines[0], /Node 1 waits for node 3 at 127\.0\.0\.1:3, because a new cluster begins only when/);
+});
 
 releaseTest("a job that blocks whichever process runs it is not moved around for ever", async () => {
   const { clock, leader, machines, runs } = await started(() => () => {});
