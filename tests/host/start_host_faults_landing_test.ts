@@ -200,9 +200,13 @@ async function catchesUpOnSlowLink(seed: number) {
   for (const id of [1, 2]) await cluster.start(id);
   const leader = cluster.host(right(await cluster.until(cluster.host(1).waitForLeader())).id);
   cluster.isolated.add(3);
+  await cluster.clock.advance(2_000); // a leader that has not met node 3 postpones snapshots for an election timeout
   let laggedAt = 10_000;
   for (let count = 1; cluster.clock.now() < 200_000; count++) {
-    if (count === 100) await cluster.start(3).then(() => cluster.isolated.clear());
+    if (count === 100) {
+      assert(leader.node.log.snapshot.index > 0, "node 3 must need a snapshot");
+      await cluster.start(3).then(() => cluster.isolated.clear());
+    }
     leader.propose(`${count} `.padEnd(count < 100 ? 0 : commandBytes));
     await cluster.clock.advance(count < 100 ? 5 : msPerCommand);
     cluster.sent.length = cluster.writes.length = 0;

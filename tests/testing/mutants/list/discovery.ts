@@ -77,7 +77,7 @@ export const DISCOVERY: readonly Mutant[] = [
     replace: "false && hasGrown(",
     description: "A process that starts before the original one, and has elected no leader, never joins it.",
     detector: { by: "tests", file: "tests/runtime/replicate/growth_test.ts", filter: "in one deploy" },
-    expected: ["a job grows in one deploy in every start order"],
+    expected: ["a job grows in one deploy"],
   },
   {
     name: "two-clusters-go-unnoticed",

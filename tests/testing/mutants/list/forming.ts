@@ -57,8 +57,8 @@ export const FORMING: readonly Mutant[] = [
     find: "if (mustMeetFounders(found))",
     replace: "if (false)",
     description: "Two empty founders elect a leader that lacks a write which the third has acknowledged.",
-    detector: MODEL,
-    expected: [INVARIANTS.durability],
+    detector: { by: "tests", file: "tests/runtime/node/forming/founding_test.ts", filter: "found no second cluster" },
+    expected: ["founders that are emptied found no second cluster"],
   },
   {
     name: "premature-fence-is-forgotten",

@@ -12,7 +12,7 @@ export const VERSIONS: readonly Mutant[] = [
     find: "Math.min(...members.map((member) => member.version))",
     replace: "Math.max(...members.map((member) => member.version))",
     detector: { by: "tests", file, filter: "waits for the last old member" },
-    expected: ["waits for the last old member"],
+    expected: ["the cluster version waits for the last old member"],
   },
   {
     name: "newest-version-for-every-cluster",
