@@ -56,9 +56,11 @@ async function contentsOf(chunks: AsyncIterable<Bytes>): Promise<Reply> {
 
 async function run(command: Command): Promise<Reply | void> {
   switch (command.type) {
-    case "open":
-      store = orThrow(await sqliteStore({ ...command, clock, memoryBytes: 3 << 20, random: seededRandom(1) }));
+    case "open": {
+      const { type: _, ...options } = command;
+      store = orThrow(await sqliteStore({ ...options, clock, memoryBytes: 3 << 20, random: seededRandom(1) }));
       return { index: store.durability.index, notices: store.durability.notices };
+    }
     case "write":
       for (const [key, size] of command.rows) {
         if (size === null) store.remove("default", bytes(key));
