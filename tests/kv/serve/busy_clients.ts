@@ -1,4 +1,5 @@
-// The peak memory of three RaftKV nodes with the smallest budget, while 1,000 clients of one kind keep a follower busy.
+// The peak memory of three RaftKV nodes with the smallest budget, while clients of one kind keep a follower busy: 1,000
+// Redis clients, or as many HTTP clients as that budget admits.
 //
 //   deno run -A tests/kv/serve/busy_clients.ts [CHECKOUT] [LOAD...]
 import { assertEquals, assertMatch } from "@std/assert";
@@ -14,13 +15,16 @@ import { runProcess } from "../../support/process.ts";
 import { waitFor } from "../../support/wait.ts";
 
 export const BUDGET_MIB = 256;
-const CLIENTS = 1_000;
+const REDIS_CLIENTS = 1_000;
+/** The limit at this budget is 256, and one connection asks for the status. */
+const HTTP_WRITERS = 255;
+const WATCHERS = 192;
 const IDS = [1, 2, 3];
 const THIS_CHECKOUT = fileURLToPath(new URL("../../../", import.meta.url));
 
 interface Targets {
-  /** Opens all connections to the follower. */
-  open(port: "resp" | "http"): Promise<readonly Socket[]>;
+  /** Opens `count` connections to the follower. */
+  open(port: "resp" | "http", count: number): Promise<readonly Socket[]>;
   /** Sends `count` requests to the leader, one after the other. */
   send(port: "resp" | "http", request: string, count: number): Promise<void>;
 }
@@ -43,7 +47,7 @@ export const LOADS: Record<string, (targets: Targets) => Promise<number>> = {
   async "http-writers"({ open }) {
     const request = Buffer.from(put(50_000));
     return sum(
-      await Promise.all((await open("http")).map(async (socket) => {
+      await Promise.all((await open("http", HTTP_WRITERS)).map(async (socket) => {
         let failed = 0;
         for (let i = 0; i < 4; i++) {
           socket.write(request);
@@ -58,7 +62,7 @@ export const LOADS: Record<string, (targets: Targets) => Promise<number>> = {
 async function pipelines({ open }: Targets, depth: number, bytes: number): Promise<number> {
   const requests = Buffer.from(redis("SET", "k", value(bytes)).repeat(depth));
   return sum(
-    await Promise.all((await open("resp")).map((socket) =>
+    await Promise.all((await open("resp", REDIS_CLIENTS)).map((socket) =>
       new Promise<number>((resolve) => {
         let replies = "";
         const end = () => resolve(depth - (replies.split("+OK").length - 1));
@@ -70,12 +74,12 @@ async function pipelines({ open }: Targets, depth: number, bytes: number): Promi
 }
 
 async function watchers({ open, send }: Targets, count: number, bytes: number, doStall: boolean): Promise<number> {
-  const sockets = await greeted(await open("http"), "GET /watch HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+  const sockets = await greeted(await open("http", WATCHERS), "GET /watch HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
   return await fanOut(sockets, doStall ? 0 : count * bytes, () => send("http", put(bytes), count));
 }
 
 async function subscribers({ open, send }: Targets, count: number, bytes: number, doStall: boolean): Promise<number> {
-  const sockets = await greeted(await open("resp"), redis("SUBSCRIBE", "c"));
+  const sockets = await greeted(await open("resp", REDIS_CLIENTS), redis("SUBSCRIBE", "c"));
   return await fanOut(
     sockets,
     doStall ? 0 : count * bytes,
@@ -155,9 +159,9 @@ export async function measure(load: string, checkout = THIS_CHECKOUT) {
       for (const id of IDS) await inProc(id, "echo 5 > clear_refs"); // the peak of the start does not count
       const [idle, cpuBefore] = [await peakOf(follower), await cpuOf(follower)];
       const failed = await LOADS[load]({
-        async open(port) {
+        async open(port, count) {
           const opened = [];
-          for (let i = 0; i < CLIENTS; i++) opened.push(await dial(follower, port));
+          for (let i = 0; i < count; i++) opened.push(await dial(follower, port));
           return opened;
         },
         async send(port, request, count) {

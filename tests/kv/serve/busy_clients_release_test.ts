@@ -1,4 +1,4 @@
-// With the smallest budget, a node serves 1,000 busy clients of one kind, refuses none, and stays within the budget.
+// With the smallest budget, a node serves many busy clients of one kind, refuses none, and stays within the budget.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { releaseTest } from "../../support/tiers.ts";
 import { BUDGET_MIB, LOADS, measure } from "./busy_clients.ts";
