@@ -331,7 +331,7 @@ releaseTest("recover revives a replicate cluster from one directory, and the oth
   for (const id of [1, 3]) Deno.removeSync(`${directory}/${id}`, { recursive: true });
   const [code, lines] = await run({ path: (name) => `${directory}/${name}` });
   assertEquals([code, lines.at(-1)?.startsWith("Start this process with its usual options.")], [0, true]);
-  assertEquals(lines.at(-1)?.includes("With per-node certificates"), true);
+  assertEquals(lines.at(-1)?.includes("With plain `startNode` or per-node certificates"), true);
   assertEquals(await (await start(2)).dispatch(1), 8);
   assertEquals(await Promise.all([1, 3].map(async (id) => (await start(id)).read())), [8, 8]);
 });
