@@ -5,8 +5,10 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import type { TimeSlice } from "../../base/clock/clock.ts";
 import { isInstance } from "../../base/realm.ts";
 import { comparableReply } from "../../machine/marks/comparable_reply.ts";
+import { isTagged } from "../../machine/values/format.ts";
 import { checksum } from "../../wire/checksum.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
@@ -172,15 +174,28 @@ export class Sessions {
     return null;
   }
 
-  /** A hash of the replies that retries would get, or "" if the table is empty. It is stored in marks. */
-  hashReplies(): string {
+  /**
+   * A hash of the replies that retries would get at the time of the call, or "" if the table is empty. It is stored in marks.
+   * A tagged reply must be decoded, so those are hashed in slices of time.
+   */
+  async hashReplies(slice: Pick<TimeSlice, "isOver" | "pause">): Promise<string> {
+    if (this.#sessions.size === 0) return "";
     let sum = 0;
+    const add = (reply: Bytes, position: number): void => {
+      sum = sum + Math.imul(checksum(reply) + 1, 2 * position + 1) >>> 0;
+    };
+    const tagged: (readonly [reply: Bytes, position: number])[] = [];
     for (const { replies, used } of this.#sessions.values()) {
       for (const { reply, sequence } of replies.values()) {
-        sum = sum + Math.imul(checksum(comparableReply(reply)) + 1, 2 * (used + sequence) + 1) >>> 0;
+        if (isTagged(reply)) tagged.push([reply, used + sequence]);
+        else add(reply, used + sequence);
       }
     }
-    return this.#sessions.size === 0 ? "" : sum.toString(16);
+    for (const [reply, position] of tagged) {
+      add(comparableReply(reply), position);
+      if (slice.isOver) await slice.pause();
+    }
+    return sum.toString(16);
   }
 
   /** Makes retries fail instead of getting a cached reply. Their commands stay deduplicated. */

@@ -22,6 +22,7 @@ import { hasMark, type Mark, type MarkKind, type MarkKinds } from "../../../../c
 import type { PeerDifference } from "../../../../core/marks/peers.ts";
 import { afterHashing, initialSchedule, isMarkDue } from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
+import { TimeSlice } from "../../../base/clock/clock.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { describeRefusal } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE, readChoice } from "../../../machine/marks/keep_state.ts";
@@ -230,7 +231,7 @@ export class Marks {
   ): Promise<{ readonly hash: string | null; readonly replies: string; readonly ms: number }> {
     const { applier, clock, logger, machine, system } = this.#parts;
     const began = clock.now();
-    const replies = system.sessions.hashReplies();
+    const hashingReplies = system.sessions.hashReplies(new TimeSlice(clock));
     this.#isHashing = true;
     const hash = await hashMachine(machine, kind, applier.index).catch((error) => {
       if (this.#hasFailed || applier.suspendIfCorrupt(error)) return null;
@@ -238,6 +239,7 @@ export class Marks {
       logger.log("warn", "The state has no marks, because its digest or snapshot failed", { error: reasonOf(error) });
       return null;
     });
+    const replies = await hashingReplies;
     this.#isHashing = false;
     return { hash, replies, ms: clock.now() - began };
   }
