@@ -85,9 +85,9 @@ export class World implements Logger {
     return replicate(all, (sum: number, add: number) => sum + add, 0, job);
   }
 
-  /** Starts the first `count` members, and waits until each has committed a write. */
-  async members(count: number, cluster: readonly string[], options: CounterOptions = {}): Promise<readonly Counter[]> {
-    const members = await Promise.all(cluster.slice(0, count).map((_, i) => this.member(i + 1, cluster, options)));
+  /** Starts all members, and waits until each has committed a write. */
+  async members(cluster: readonly string[], options: CounterOptions = {}): Promise<readonly Counter[]> {
+    const members = await Promise.all(cluster.map((_, i) => this.member(i + 1, cluster, options)));
     for (const member of members) await member.dispatch(1);
     return members;
   }

@@ -118,9 +118,9 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, Scenario>> = {
     isAboveTransport: true,
     repetitions: 50,
     async start(world) {
-      const [survivor, other] = await world.members(2, world.setup.addresses.slice(0, 3));
+      const [survivor, ...others] = await world.members(world.setup.addresses.slice(0, 3));
       world.clock.holdsRedials = true;
-      await other.close();
+      for (const other of others) await other.close();
       const options = { timeoutMs: 2, signal: world.signal };
       return async () => {
         const failures = Promise.all([

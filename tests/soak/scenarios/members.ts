@@ -49,7 +49,7 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
     async start(world) {
       const { addresses, directory } = world.setup;
       const cluster = addresses.slice(0, 3);
-      const [first, , third] = await world.members(3, cluster);
+      const [first, , third] = await world.members(cluster);
       const address = cluster[2];
       // On a busy machine, the outcome of a request may be unknown, so the configuration decides.
       const change = (changes: MemberChanges, voters: number): Promise<boolean> =>
@@ -79,7 +79,8 @@ export const MEMBER_SCENARIOS: Readonly<Record<string, Scenario>> = {
       const cluster = addresses.slice(0, 3);
       // Each start writes 12 kB of metadata, so disk use would otherwise depend on the time since the last compaction.
       const compaction = { entries: 2 };
-      await world.members(2, cluster, { compaction });
+      const [, , third] = await world.members(cluster, { compaction });
+      await third.close();
       const options = { compaction, closeOnSignal: true, monitor: { listen: addresses[3], tls: tls?.own } };
       return async () => {
         const member = await world.member(3, cluster, options, () => {});

@@ -24,8 +24,10 @@ function failingDial(peer: FaultyPeer): Scenario {
     async start(world) {
       const { clock, setup, setup: { addresses: [first, second, free] } } = world;
       const third = peer.address?.(setup) ?? free;
-      const [{ node }] = await world.members(2, [first, second, third]);
+      const [{ node }] = await world.members([first, second]);
       await peer.start?.(third, world);
+      // A cluster does not begin without one of its founders, so the third is added later.
+      assert.equal((await node.changeMembers({ learners: new Map([[3, third]]) }))._tag, "Right");
       if (peer.handshakeMs !== undefined) clock.shortenHandshakes(peer.handshakeMs);
       await waitFor(`${peer.reason} in the log`, () => peer.reason.test(world.logText));
       clock.holdsRedials = true;
@@ -48,7 +50,7 @@ export const PEER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   "failed-handshake": failingDial({
     reason: /handshake with a peer was refused/,
     start: (address, world) =>
-      world.member(9, [], { ...world.options(9, address, world.setup.tls?.foreign), cluster: { 9: address } }),
+      world.member(1, [address], { ...world.options(9, address, world.setup.tls?.foreign), cluster: { 9: address } }),
   }),
   "failed-lookup": failingDial({ reason: /getaddrinfo/, address: () => UNKNOWN_HOST }),
   "reset-handshake": failingDial({
