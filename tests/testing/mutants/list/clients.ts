@@ -99,7 +99,7 @@ export const CLIENTS: readonly Mutant[] = [
     description:
       "A forwarded request that got no response counts as rejected and is sent again, so it can be executed twice.",
     detector: NETWORK,
-    caughtAt: 14,
+    caughtAt: 11,
     expected: ["Rejected Is Not Applied", "Exactly Once"],
   },
   {
@@ -179,7 +179,7 @@ export const CLIENTS: readonly Mutant[] = [
     description: "The lease is measured from the response instead of the request. After a pause between the two, " +
       "another node may already be the leader.",
     detector: SLOW_LEADERS,
-    caughtAt: 12,
+    caughtAt: 2,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {
@@ -201,7 +201,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "STALE",
     description: "Redis reads are answered from the local replica without confirming the leader.",
     detector: SCRIPTS,
-    caughtAt: 2,
+    caughtAt: 1,
     expected: ["Application"],
   },
   {

@@ -61,7 +61,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "        this.#wantsSync ||= persist.sync && persist.entries.length > 0;",
     description: "Term and vote are written but not synced before the vote is sent.",
     detector: CHAOS,
-    caughtAt: 1,
+    caughtAt: 3,
     expected: ["Promises are kept"],
   },
   {
@@ -83,7 +83,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "family < 3; family++",
     description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
-    caughtAt: 3,
+    caughtAt: 4,
     expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
@@ -94,7 +94,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    return inOrder([this.#members(), ...this.time.records()]);",
     description: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
     detector: SLOW_DISKS,
-    caughtAt: 1,
+    caughtAt: 4,
     expected: ["Equal Replicas", "Exactly Once"],
   },
   {
@@ -137,7 +137,7 @@ export const DURABILITY: readonly Mutant[] = [
       "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
     detector: DURABLE_MACHINES,
-    caughtAt: 2,
+    caughtAt: 3,
     expected: ["Nodes start"],
   },
   {

@@ -69,7 +69,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate of an earlier term receives a vote for the current term, which allows two leaders in " +
       "one term. Seen in a popular TinyKV solution.",
     detector: ELECTIONS_OF_FIVE,
-    caughtAt: 1,
+    caughtAt: 32,
     expected: ["A node votes once in a term"],
   },
   {
@@ -138,7 +138,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Granting a vote does not reset the election timer (Figure 2, Rules for Followers), which causes " +
       "needless elections. Seen in a TinyKV solution.",
     detector: NETWORK,
-    caughtAt: 7,
+    caughtAt: 6,
     expected: ["A vote restarts the election timer"],
   },
   {
@@ -175,7 +175,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "The term and the vote are persisted in separate writes. After a crash between them, the node votes twice.",
     detector: NETWORK_OF_THREE,
-    caughtAt: 2,
+    caughtAt: 8,
     expected: ["Promises are kept"],
   },
   {
@@ -187,7 +187,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate requests votes before its own vote is durable. After a crash it can vote for another " +
       "node and still be elected (thesis §3.8).",
     detector: SLOWER_DISKS,
-    caughtAt: 2,
+    caughtAt: 21,
     expected: ["Promises are kept"],
   },
   {

@@ -50,7 +50,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return noEffects(leader);",
     description: "The leader never proposes to leave a joint configuration, which blocks all further changes.",
     detector: MEMBERS,
-    caughtAt: 4,
+    caughtAt: 5,
     expected: ["The cluster recovers"],
   },
   {
@@ -62,7 +62,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A leadership transfer to an unreachable node never times out, and blocks all proposals (thesis " +
       "§3.10). TinyKV's tests miss this bug.",
     detector: FAILED_TRANSFERS,
-    caughtAt: 1,
+    caughtAt: 4,
     expected: ["Recovery", "The cluster recovers"],
   },
   {

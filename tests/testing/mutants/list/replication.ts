@@ -60,7 +60,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A proposal is silently dropped while there is no leader, so its client never gets a response. " +
       "Seen in a TinyKV solution.",
     detector: DEPOSED_IN_A_TRANSFER,
-    caughtAt: 3,
+    caughtAt: 1,
     expected: ["Timely Answers"],
   },
   {
@@ -83,7 +83,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "An entry of an earlier term is committed as soon as a majority has it, and can still be replaced " +
       "(Figure 8).",
     detector: NETWORK_OF_THREE,
-    caughtAt: 3,
+    caughtAt: 4,
     expected: ["A commit has a majority", "A leader counts only"],
   },
   {
@@ -118,7 +118,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A delayed Append truncates entries that the follower has since acknowledged. Figure 2 allows " +
       "deleting only conflicting entries.",
     detector: NETWORK_OF_THREE,
-    caughtAt: 3,
+    caughtAt: 1,
     expected: ["The reducer refuses nothing", "Promises are kept", "A commit has a majority", "Leader Completeness"],
   },
   {
@@ -142,7 +142,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Heartbeats carry no commit index. If the last Append is lost, a follower learns of the commit " +
       "only with the next write. An implementation with this bug can pass all 75 TinyKV tests.",
     detector: NO_CLIENTS,
-    caughtAt: 1,
+    caughtAt: 3,
     expected: ["The cluster recovers"],
   },
   {
@@ -166,7 +166,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "The leader sends only one probe to a follower. If that message is lost, replication to the " +
       "follower never resumes.",
     detector: NETWORK_OF_THREE,
-    caughtAt: 1,
+    caughtAt: 4,
     expected: ["Recovery", "The cluster recovers"],
   },
   {

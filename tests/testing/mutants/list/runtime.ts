@@ -405,7 +405,7 @@ export const RUNTIME: readonly Mutant[] = [
     detector: only({ hungMachines: 60, delayMs: [1, 40] }, {
       plan: { seconds: 20, clients: 30, nodes: 3, electionMs: 500 },
     }),
-    caughtAt: 13,
+    caughtAt: 5,
     expected: ["Queries do not overlap apply"],
   },
   {
