@@ -77,8 +77,7 @@ export class JobCluster implements AsyncDisposable {
   }
 
   endsShortPromises(id: NodeId): boolean {
-    const { build = CURRENT_BUILD, fastFailover = true } = this.setups[id - 1];
-    return build === CURRENT_BUILD && fastFailover;
+    return this.setups[id - 1].fastFailover ?? true;
   }
 
   async start(ids: readonly NodeId[] = this.ids): Promise<this> {

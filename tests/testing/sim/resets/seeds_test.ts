@@ -1,4 +1,4 @@
-// Seeded resets beside members of 0.6.0, the last release without short promises.
+// Seeded resets beside members of 0.15.0.
 //
 // The release tier runs 1,000 seeds of stores with a job. The members differ in `leaseEndsOnDisconnect` and in their
 // release. The test kills members, and resets either end of their connections. Two runs may overlap in one case only:
@@ -13,12 +13,10 @@ import { times } from "../../../support/times.ts";
 import { loadBuild } from "./build.ts";
 import { runSeed } from "./run_seed.ts";
 
-const OLD_VERSION = 7;
-
 releaseTest("jobs keep their guarantees under resets, whatever each member's lease and release", async (t) => {
   const directory = tempDirectory();
-  const { commit } = Object.values(RELEASES).find(({ clusterVersion }) => clusterVersion === OLD_VERSION)!;
-  await loadRelease(commit, OLD_VERSION, directory);
+  const { clusterVersion, commit } = RELEASES["0.15.0"];
+  await loadRelease(commit, clusterVersion, directory);
   const old = await loadBuild(directory);
   const seeds = times(1_000, 30);
   const overlaps: number[] = [];
