@@ -199,7 +199,7 @@ export const DURABILITY: readonly Mutant[] = [
     }],
     description: "A record that was torn by a crash is read as if it were complete.",
     detector: TORN_WRITES,
-    caughtAt: 1,
+    caughtAt: 4,
     expected: [
       "Log Matching",
       "A crash damages nothing",

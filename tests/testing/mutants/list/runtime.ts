@@ -389,10 +389,10 @@ export const RUNTIME: readonly Mutant[] = [
     area: "shell",
     file: "effects/runtime/node/peers/peer_probes.ts",
     find: "this.reportOf(id)?.promiseMs ?? 0",
-    replace: "promiseMs",
+    replace: "this.#parts.engine.node.options.promiseMs ?? 0",
     description: "The lease is computed from the leader's election timeout, although its followers have shorter ones.",
     detector: only({ settingChanges: 30, partitions: 20 }),
-    caughtAt: 48,
+    caughtAt: 46,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {
