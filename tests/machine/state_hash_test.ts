@@ -125,7 +125,7 @@ Deno.test("the exact hash sees into every value that the codec keeps", () => {
   assertEquals(new Set([0, 1].map((n) => hashValue(chain(n), "whole", 7))).size, 2);
 });
 
-Deno.test("the exact hash is the same after a restore, and ignores order, sharing and undefined fields", () => {
+landingTest("the exact hash is the same after a restore, and ignores order, sharing and undefined fields", () => {
   const codec = logCodec<unknown>("stateCodec", undefined);
   const stateOf = (isOther: boolean, size: number): unknown => {
     const [root, tags]: Record<string, unknown>[] = [{}, { list: [0] }];

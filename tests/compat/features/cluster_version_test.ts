@@ -36,7 +36,7 @@ Deno.test("the cluster version rises at once if that member returns upgraded", a
   assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1), CURRENT), SUPPORTED_VERSION);
 });
 
-Deno.test("a peer below the minimum, or without a profile, is refused with the release to upgrade to", async () => {
+landingTest("a peer below the minimum, or without a profile, is refused with the release to upgrade to", async () => {
   for (const version of [MIN_PEER_VERSION - 1, 1]) {
     await using cluster = new MixedCluster(CURRENT, 1);
     const [leader] = await startCounters(cluster);

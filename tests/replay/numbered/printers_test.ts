@@ -3,6 +3,7 @@ import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert
 import { inspect } from "node:util";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { Processes } from "../message_log/processes.ts";
 import { type Lines, wrapped } from "../saved/forms.ts";
 import { numbered, type Result, resultOf } from "./numbered_runs.ts";
@@ -52,7 +53,7 @@ const XML: Readonly<Record<string, (text: string) => string>> = {
   "CDATA": (text) => `<![CDATA[${text.replaceAll("]]>", "]]]]><![CDATA[>")}]]>`,
 };
 
-Deno.test("numbered lines are read in a JUnit report and in a CSV export, also inside a logger's JSON", () => {
+landingTest("numbered lines are read in a JUnit report and in a CSV export, also inside a logger's JSON", () => {
   const lines = numbered(new Processes().lead(1, '<a b="">&amp;', "]]>,'").files).flat();
   const forms = {
     ...XML,
@@ -76,7 +77,7 @@ Deno.test("a line of CSV or XML may be inside a record, or split", () => {
   }
 });
 
-Deno.test("a split line is joined without the prefix of each part, wherever it is split", () => {
+landingTest("a split line is joined without the prefix of each part, wherever it is split", () => {
   const lines = numbered(new Processes().lead(1, '\\"{ 12: info', "x".repeat(200)).files).flat();
   for (
     const logger of [String, (line: string) => `info: ${line}`, (msg: string) => JSON.stringify({ level: 30, msg })]

@@ -77,7 +77,7 @@ landingTest("a burst that times out without batches names the option, and a sing
   assertEquals([await namesOption(1), await namesOption(1_100)], [new Set([false]), new Set([true])]);
 });
 
-Deno.test("without the option, middleware sees every command and query in its own request", async () => {
+landingTest("without the option, middleware sees every command and query in its own request", async () => {
   // These requests have no Content-Length. One that was rejected as overloaded would be seen twice.
   const served = await ServedCluster.started(1);
   const bodies: unknown[] = [];

@@ -3,6 +3,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
+import { landingTest } from "../../support/tiers.ts";
 import { GOLDEN_LIMITS, goldenDisk } from "./golden.ts";
 import { chunksOf, contentOf, FOLDER, open, put, refusal, segmentsOn } from "./opening.ts";
 import { snapshotOf } from "./persists.ts";
@@ -30,7 +31,7 @@ async function assertOpensWhole(disk: MemoryDisk, names: readonly string[] = CUR
   assertEquals(snapshotsOn(disk), names);
 }
 
-Deno.test("snapshots are renamed to .snapshot, and survive a crash at any point of that", async () => {
+landingTest("snapshots are renamed to .snapshot, and survive a crash at any point of that", async () => {
   const random = seededRandom(1);
   const crashes: MemoryDisk[] = [];
   const disk: MemoryDisk = (await formerDisk()).crash(random, {

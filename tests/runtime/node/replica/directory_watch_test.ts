@@ -69,7 +69,7 @@ Deno.test("a sole node without its directory refuses writes and compaction until
   assertEquals(await run(leader.compact()), leader.status().applied);
 });
 
-Deno.test("a leader without its directory hands over, and follows without a new file", async () => {
+landingTest("a leader without its directory hands over, and follows without a new file", async () => {
   await using world = await started(3);
   const { cluster, followers, leader, lost, run } = world;
   lost.add(leader.id);
