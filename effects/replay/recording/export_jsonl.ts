@@ -54,7 +54,8 @@ export class LineWriter {
       const step = { number: before + i + 1, ms: times?.[i] ?? ms, message: messages[i], check: checks[i] };
       yield this.#plain(LINE_CODECS.step.encode({ step }));
     }
-    yield this.#sealed(LINE_CODECS.hashes.encode({ hashes }));
+    const isEarlier = ms < (times?.[0] ?? ms);
+    yield this.#sealed(LINE_CODECS.hashes.encode(isEarlier ? { hashes, ms } : { hashes }));
   }
 
   #plain(value: unknown): string {

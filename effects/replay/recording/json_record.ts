@@ -49,6 +49,8 @@ export interface StepLine {
 
 /** The hashes after a batch of steps. */
 export interface HashesLine {
+  /** The `ms` of the batch, if that is not the time of its first step. */
+  readonly ms?: number;
   readonly hashes: {
     /** The hash chain over outboxes. */
     readonly outboxes: Hash;
@@ -126,7 +128,10 @@ export const LINE_CODECS: {
   keyframe: t.type({ keyframe }),
   entries: t.type({ entries: t.type({ prev: entryId, entries }) }),
   step: t.type({ step: t.type({ number: nonNegativeInteger, ms: nonNegativeInteger, message, check: checksumCodec }) }),
-  hashes: t.type({ hashes: t.type({ outboxes: hash, states: hash, state: option(hash) }) }),
+  hashes: t.intersection([
+    t.type({ hashes: t.type({ outboxes: hash, states: hash, state: option(hash) }) }),
+    t.partial({ ms: nonNegativeInteger }),
+  ]),
   gap: t.type({ gap: t.type({ before: nonNegativeInteger, steps: nonNegativeInteger }) }),
   end: t.type({ end: t.intersection([t.type({ before: nonNegativeInteger }), t.partial({ why: t.string })]) }), // why: since 1.2
   cut: t.type({

@@ -158,12 +158,13 @@ class RecordReader {
     this.#steps.push(step);
   }
 
-  #endSteps({ hashes }: HashesLine, records: PlacedRecord[]): void {
+  #endSteps(line: HashesLine, records: PlacedRecord[]): void {
     const steps = this.#steps;
     if (steps.length === 0) throw this.#failure("there are no steps before these hashes");
     this.#steps = [];
     this.#holdsSteps = true;
-    const [{ number, ms }] = steps;
+    const [{ number }] = steps;
+    const { hashes, ms = steps[0].ms } = line;
     const messages = steps.map(({ message }) => message);
     const checks = steps.map(({ check }) => check);
     const times = steps.map(({ ms }) => ms);
