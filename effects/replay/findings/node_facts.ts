@@ -130,8 +130,10 @@ export function withBusyProcesses(facts: readonly TimedCause[], cluster: Recorde
     const { receivers: [node], slowestMs } = cause;
     const own = syncs.filter((sync) => "node" in sync.cause && sync.cause.node === node && overlaps(sync, span));
     if (Math.abs(maxOf(own, lengthOf) - slowestMs) > ALIKE_SHARE * slowestMs) continue;
-    // With punctual ticks, the disk and the link are both slow.
-    const late = uptimes.get(node)?.flatMap((uptime) => [...lateTicks(timeline, uptime, ALIKE_SHARE * slowestMs)]);
+    // With punctual ticks, the disk and the link are both slow. A tick that is late by a whole interval is never punctual.
+    const late = uptimes.get(node)?.flatMap((
+      uptime,
+    ) => [...lateTicks(timeline, uptime, Math.min(ALIKE_SHARE * slowestMs, uptime.tickMs))]);
     if (!late?.some((gap) => overlaps(gap, span))) continue;
     for (const sync of own) {
       const leader = cluster.leaderAt(sync.from) === node;
