@@ -107,14 +107,15 @@ function* lateTicks(
   byMs: number = THRESHOLDS.lateTickMs,
 ): Iterable<Span> {
   let from = NaN;
-  for (const step of stepsWhere(timeline, { ...run, types: ["Tick"] })) {
+  // A node that waits for its own write steps a `Beat` in place of a `Tick`.
+  for (const step of stepsWhere(timeline, { ...run, types: ["Tick", "Beat"] })) {
     const gap = { from, to: from = timeAt(timeline, step) };
     if (lengthOf(gap) >= tickMs + byMs && coveredMs(gap, stalls) === 0) yield gap;
   }
 }
 
-/** Two delays are alike if they differ by at most this share. */
-const ALIKE_SHARE = 0.25;
+/** A write waits for the event loop once itself, and at most once more for the write before it. */
+const MAX_WAITS_PER_WRITE = 2;
 
 /**
  * An event loop with a backlog delays fsyncs and incoming messages alike. Its ticks look only a little late,
@@ -129,11 +130,10 @@ export function withBusyProcesses(facts: readonly TimedCause[], cluster: Recorde
     if (cause.type !== "SlowMessages") continue;
     const { receivers: [node], slowestMs } = cause;
     const own = syncs.filter((sync) => "node" in sync.cause && sync.cause.node === node && overlaps(sync, span));
-    if (Math.abs(maxOf(own, lengthOf) - slowestMs) > ALIKE_SHARE * slowestMs) continue;
-    // With punctual ticks, the disk and the link are both slow. A tick that is late by a whole interval is never punctual.
-    const late = uptimes.get(node)?.flatMap((
-      uptime,
-    ) => [...lateTicks(timeline, uptime, Math.min(ALIKE_SHARE * slowestMs, uptime.tickMs))]);
+    const syncMs = maxOf(own, lengthOf);
+    if (Math.max(syncMs / slowestMs, slowestMs / syncMs) > MAX_WAITS_PER_WRITE) continue;
+    // With punctual ticks, the disk and the link are both slow.
+    const late = uptimes.get(node)?.flatMap((uptime) => [...lateTicks(timeline, uptime, uptime.tickMs / 2)]);
     if (!late?.some((gap) => overlaps(gap, span))) continue;
     for (const sync of own) {
       const leader = cluster.leaderAt(sync.from) === node;

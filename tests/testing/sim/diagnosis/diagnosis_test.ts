@@ -65,6 +65,7 @@ const HARD_SEEDS: Readonly<Record<string, readonly number[]>> = {
   "messages that are in flight when their node is removed": [87, 126, 144],
   "a slow process, which delays its disk and its links too": [104, 131, 174],
   "a lossy link beside a slow process": [140],
+  "a candidate that waits for its slow disk": [33],
 };
 
 for (const [name, seeds] of Object.entries(HARD_SEEDS)) {
