@@ -51,6 +51,8 @@ interface OpenEntry {
   readonly noticed: Noticed;
   readonly from: number;
   readonly last: number;
+  /** How long before `last` the condition was last known to hold. */
+  readonly delayMs: number;
   readonly activeMs: number;
   readonly isLogged: boolean;
   /** Set if the condition is known to be over. If it recurs, that is a new entry. */
@@ -108,14 +110,17 @@ export class Journal {
     this.#close({ ...noticed, from: to - Math.round(ms), to });
   }
 
-  /** Records a condition that has held for `ms` milliseconds, extending its entry if there is one. */
-  recordOngoing(noticed: Noticed, ms = 0): void {
+  /**
+   * Records a condition that began `ms` milliseconds ago, extending its entry if there is one. If the evidence is
+   * `delayMs` old, as that of a timeout is, the entry ends that much earlier.
+   */
+  recordOngoing(noticed: Noticed, ms = 0, delayMs = 0): void {
     const subject = subjectOf(noticed);
     const last = this.#time();
     const open = this.#open.get(subject);
     if (open?.isOver) {
       this.#end(subject, open);
-      return this.recordOngoing(noticed, Math.max(0, Math.min(ms, last - open.last)));
+      return this.recordOngoing(noticed, Math.max(0, Math.min(ms, last - open.last)), delayMs);
     } else if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
       this.#end(subject, open);
     } else if (open?.refusedAt !== undefined && last - open.refusedAt > LOCKOUT_END_MS && !("refusal" in noticed)) {
@@ -127,11 +132,12 @@ export class Journal {
     this.#open.set(
       subject,
       before === undefined
-        ? { noticed, from: last - Math.round(ms), last, activeMs: ms, isLogged: false, refusedAt }
+        ? { noticed, from: last - Math.round(ms), last, delayMs, activeMs: ms, isLogged: false, refusedAt }
         : {
           ...before,
           noticed: mergeObservations(before.noticed, noticed),
           last,
+          delayMs,
           refusedAt,
           activeMs: before.activeMs + Math.min(ms, last - before.last),
         },
@@ -151,7 +157,8 @@ export class Journal {
     const subject = subjectOf(alarm);
     const now = this.#time();
     const open = this.#open.get(subject);
-    this.#open.set(subject, { noticed: alarm, from: open?.from ?? now, last: now, activeMs: 0, isLogged: true });
+    const from = open?.from ?? now;
+    this.#open.set(subject, { noticed: alarm, from, last: now, delayMs: 0, activeMs: 0, isLogged: true });
     if (open === undefined) this.#log({ ...alarm, from: now, to: null });
   }
 
@@ -223,11 +230,9 @@ export class Journal {
   /** All entries, the oldest first. */
   observations(): readonly Observation[] {
     const now = this.#time();
-    const open = [...this.#open.values()].map(({ activeMs, from, isOver, last, noticed }): Observation => ({
-      ...noticed,
-      ...activeMs > 0 && { activeMs },
-      from,
-      to: !isOver && now - last < ONGOING_MS ? null : last,
+    const open = [...this.#open.values()].map((entry): Observation => ({
+      ...endedObservation(entry),
+      ...!entry.isOver && now - entry.last < ONGOING_MS && { to: null },
     }));
     const offset = this.#dateOffset();
     return [...this.#closed, ...open].map((one) => shifted(one, offset)).sort((a, b) => a.from - b.from);
@@ -263,9 +268,9 @@ export class Journal {
     contain(this.#logger, "journal", () => this.#parts.tell(shifted(observation, this.#dateOffset())))();
   }
 
-  #end(subject: string, { activeMs, from, last, noticed }: OpenEntry): void {
+  #end(subject: string, entry: OpenEntry): void {
     this.#open.delete(subject);
-    this.#close({ ...noticed, ...activeMs > 0 && { activeMs }, from, to: last });
+    this.#close(endedObservation(entry));
   }
 
   #close(observation: Observation): void {
@@ -283,6 +288,10 @@ export class Journal {
 /** For servers, to which a program may pass its own wrapper of a node, without the journal. */
 export function watchedBy(node: object, logger: Logger): Logger {
   return "journal" in node && node.journal instanceof Journal ? node.journal.watch(logger) : logger;
+}
+
+function endedObservation({ activeMs, delayMs, from, last, noticed }: OpenEntry): Observation {
+  return { ...noticed, ...activeMs > 0 && { activeMs }, from, to: last - Math.round(delayMs) };
 }
 
 function shifted(observation: Observation, ms: number): Observation {

@@ -24,6 +24,17 @@ Deno.test("a repeating observation is one entry, logged when it ends", async () 
   assertEquals([journal.observations(), told], [[{ ...open, to: from + 3_000 }], [{ ...open, to: from + 3_000 }]]);
 });
 
+Deno.test("an entry whose evidence comes late is ongoing for the usual time, and ends at the time of that evidence", async () => {
+  const { clock, journal } = setup();
+  const begun = clock.date();
+  await clock.advance(5_000);
+  journal.recordOngoing({ type: "SlowApply" }, 4_000, 3_000);
+  const spans = () => journal.observations().map(({ from, to }) => [from - begun, to && to - begun]);
+  assertEquals(spans(), [[1_000, null]]);
+  await clock.advance(3_000);
+  assertEquals(spans(), [[1_000, 2_000]]);
+});
+
 Deno.test("a journal is bounded, and says since when it is complete", async () => {
   const { clock, journal } = setup();
   const begun = journal.since;

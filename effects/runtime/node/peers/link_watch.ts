@@ -93,7 +93,7 @@ export class LinkWatch {
     if (roundTripMs > probes.timing.lateMs || fresh.length === 0) return;
     this.#recordedUntil.set(peer, until);
     const counts = { lost: fresh.filter(({ isLost }) => isLost).length, of: fresh.length };
-    journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs, probes: counts }, now - fresh[0].sentAt);
+    journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs, probes: counts }, now - fresh[0].sentAt, now - until);
   }
 
   /** The peer is heard, but its answers do not come in time. Either they are late, or this node's probes are lost. */
