@@ -211,6 +211,17 @@ releaseTest("doctor names the founder for which a new cluster waits, and exits w
   assertMatch(output.lines[0], /Node 1 waits for node 3 at 127\.0\.0\.1:3, because a new cluster begins only when/);
 });
 
+releaseTest(
+  "doctor names a voter that has never been seen at once, but exits with 0 during a staggered start",
+  async () => {
+    await using served = await servedJob(3);
+    await served.restore(2);
+    const output = new CapturedOutput();
+    assertEquals(await doctorCommand.run({ nodes: [served.addresses[0]] }, output), 0, output.lines[0]);
+    assertMatch(output.lines[0], /^Node 3 is unreachable/);
+  },
+);
+
 releaseTest("a job that blocks whichever process runs it is not moved around for ever", async () => {
   const { clock, leader, machines, runs } = await started(() => () => {});
   for (let i = 0; i < 60; i++) {
