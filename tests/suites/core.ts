@@ -4,6 +4,7 @@ import "../core/campaign_test.ts";
 import "../core/candidate_test.ts";
 import "../core/conf_change_test.ts";
 import "../core/disk/assess_test.ts";
+import "../core/disk/directory_test.ts";
 import "../core/disk/limits_test.ts";
 import "../core/disk/offers_test.ts";
 import "../core/early_election_rules_test.ts";

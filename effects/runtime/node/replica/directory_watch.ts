@@ -3,6 +3,15 @@
 // The node keeps running, because those files may be the last copy of its data, but it acknowledges no write. `startJob`
 // has a check of its own with the opposite reaction, and `jobs/hold.ts` says why.
 import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import {
+  type Activity,
+  type DirectoryChecks,
+  isCheckDue,
+  raisesAlarm,
+  UNCHECKED,
+  withCheck,
+} from "../../../../core/disk/directory.ts";
 import { withoutUncommittedWrites } from "../../../../core/disk/writes.ts";
 import type { Entry } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
@@ -16,18 +25,11 @@ interface DirectoryWatchParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
 }
 
-/** How often an idle node checks. It is also the delay of the alarm, in which `startJob` closes its node. */
-const IDLE_CHECK_MS = 2_000;
-
-/** How often a node checks while it gets writes. */
-const WRITING_CHECK_MS = 100;
-
 const IS_DELETED = "its data directory was deleted or moved, so it may lose its data when it stops";
 
 export class DirectoryWatch {
   readonly #parts: DirectoryWatchParts;
-  #checkedAt = -Infinity;
-  #lostSince: number | null = null;
+  #checks: DirectoryChecks = UNCHECKED;
 
   constructor(parts: DirectoryWatchParts) {
     this.#parts = parts;
@@ -36,12 +38,12 @@ export class DirectoryWatch {
 
   /** Whether the directory was gone at the last check. */
   get isLost(): boolean {
-    return this.#lostSince !== null;
+    return O.isSome(this.#checks.lostSince);
   }
 
   /** Like `isLost`, after a recent check. */
   refusesWrites(): boolean {
-    this.#checkEvery(WRITING_CHECK_MS);
+    this.#checkIfDue("writing");
     return this.isLost;
   }
 
@@ -50,18 +52,16 @@ export class DirectoryWatch {
     return append.entries.length > 0 && this.refusesWrites() ? withoutUncommittedWrites(append, isWrite) : append;
   }
 
-  #checkEvery(ms: number): void {
+  #checkIfDue(activity: Activity): void {
     const { clock, machine, storage } = this.#parts;
     const now = clock.now();
-    if (now < this.#checkedAt + ms) return;
-    this.#checkedAt = now;
-    const isLost = isUnlinked(storage) || isUnlinked(machine.durability ?? {});
-    this.#lostSince = isLost ? this.#lostSince ?? now : null;
+    if (!isCheckDue(this.#checks, activity, now)) return;
+    this.#checks = withCheck(this.#checks, isUnlinked(storage) || isUnlinked(machine.durability ?? {}), now);
   }
 
   #alarm(): Alarm | null {
-    this.#checkEvery(IDLE_CHECK_MS);
-    if (this.#lostSince === null || this.#checkedAt < this.#lostSince + IDLE_CHECK_MS) return null;
+    this.#checkIfDue("idle");
+    if (!raisesAlarm(this.#checks)) return null;
     return { type: "Alert", peer: this.#parts.identity.id, code: "DirectoryDeleted", what: IS_DELETED };
   }
 }
