@@ -50,14 +50,3 @@ export function atLeast(logger: Logger, min: LogLevel): Logger {
     },
   };
 }
-
-/**
- * Adds `fields` to every event. An event's own fields take precedence.
- */
-export function withFields(logger: Logger, fields: LogFields): Logger {
-  return {
-    log(level: LogLevel, message: string, own?: LogFields): void {
-      logger.log(level, message, own === undefined ? fields : { ...fields, ...own });
-    },
-  };
-}

@@ -67,12 +67,7 @@ function warnOnce(text: string): void {
   WARNINGS.add(text);
 }
 
-/** Locks the file at `path`, creating it with permissions `mode`, and returns the unlock function. Only tests pass `isDeno`. */
-export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Option<() => void> {
-  return O.map(({ release }: OpenLock) => release)(openLock(path, mode, isDeno));
-}
-
-/** Like `lockFile`, but also returns the file. */
+/** Locks the file at `path`, creating it with permissions `mode`. Only tests pass `isDeno`. */
 export function openLock(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
   try {
     return acquireLock(path, mode, isDeno);

@@ -32,8 +32,3 @@ export function commandLine(
   });
   return [suggestedCommand(`deno task ${task}`), ...words].join(" ");
 }
-
-/** Returns `value`, or undefined if it equals the default. */
-export function unlessDefault<A>(usual: A, value: A): A | undefined {
-  return value === usual ? undefined : value;
-}

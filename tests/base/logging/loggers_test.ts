@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { atLeast, isLogged, LOG_LEVELS, withFields } from "../../../effects/base/logging/logger.ts";
+import { atLeast, isLogged, LOG_LEVELS } from "../../../effects/base/logging/logger.ts";
 import { jsonLogger, type Logger, silentLogger, textLogger } from "../../../effects/base/logging/mod.ts";
 
 function lines(make: (write: (line: string) => void) => Logger, log: (logger: Logger) => void): readonly string[] {
@@ -99,20 +99,6 @@ Deno.test("a closed output stream does not make logging throw", () => {
       throw new Error("EPIPE");
     }).log("error", "Hello.");
   }
-});
-
-Deno.test("withFields() adds fields, and an event's own fields take precedence", () => {
-  const written = lines(
-    (write) => withFields(withFields(jsonLogger(write), { node: 1, part: "a" }), { part: "b" }),
-    (logger) => {
-      logger.log("info", "One.");
-      logger.log("info", "Two.", { part: "c", x: 1 });
-    },
-  );
-  assertEquals(written, [
-    '{"level":"info","message":"One.","node":1,"part":"b"}',
-    '{"level":"info","message":"Two.","node":1,"part":"c","x":1}',
-  ]);
 });
 
 Deno.test("the silent logger says nothing", () => {

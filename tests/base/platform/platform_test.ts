@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
 import { DiskError } from "../../../effects/base/disk/disk.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
-import { lockFile } from "../../../effects/base/platform/lock_file.ts";
+import { openLock } from "../../../effects/base/platform/lock_file.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left } from "../../support/either.ts";
 import { isGranted } from "../../support/permissions.ts";
@@ -62,13 +62,13 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
   }
 
   function assertExclusive(secondIsDeno = false): void {
-    const first = lockFile(`${folder}/lock`, 0o600, false);
+    const first = openLock(`${folder}/lock`, 0o600, false);
     assert(O.isSome(first), "the lock is held");
-    assertEquals(lockFile(`${folder}/lock`, 0o600, secondIsDeno), O.none);
-    first.value();
-    const second = lockFile(`${folder}/lock`, 0o600, secondIsDeno);
+    assertEquals(openLock(`${folder}/lock`, 0o600, secondIsDeno), O.none);
+    first.value.release();
+    const second = openLock(`${folder}/lock`, 0o600, secondIsDeno);
     assert(O.isSome(second), "the lock was not released");
-    second.value();
+    second.value.release();
   }
 
   for (const [platform, flag] of [["win32", 0x1000_0000], ["darwin", 0x20]] as const) {
@@ -101,14 +101,14 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     replace(process, "emitWarning", (text: string) => warnings.push(text));
     assertExclusive();
     Deno.removeSync(`${folder}/lock.db`);
-    assertEquals(lockFile(`${folder}/lock`, 0o600, false), O.none);
+    assertEquals(openLock(`${folder}/lock`, 0o600, false), O.none);
     assert(warnings.at(-1)?.includes("`flock` failed (EAGAIN)"), `${warnings}`);
   });
 
   it("locking fails if no mechanism is available", () => {
     model("aix");
     replace(process, "getBuiltinModule", undefined);
-    assertThrows(() => lockFile(`${folder}/lock`, 0o600, false), Error, "Install `flock`");
+    assertThrows(() => openLock(`${folder}/lock`, 0o600, false), Error, "Install `flock`");
   });
 
   for (const [platform, directories] of [["win32", []], ["linux", [".", "."]]] as const) {

@@ -4,13 +4,13 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { basename } from "node:path";
 import process from "node:process";
-import { descriptorsOf, lockFile } from "../../../effects/base/platform/lock_file.ts";
+import { descriptorsOf, openLock } from "../../../effects/base/platform/lock_file.ts";
 
 const path = process.argv[2];
-const lock = lockFile(path, 0o600);
+const lock = openLock(path, 0o600);
 if (O.isNone(lock)) throw new Error("the lock is held from the start");
 const [link] = descriptorsOf(process.pid, fs.realpathSync(path));
 const child = spawn("sleep", ["60"], { stdio: [Number(basename(link)), "ignore", "ignore"] });
-lock.value();
-console.log(O.isSome(lockFile(path, 0o600)) ? "free" : "held");
+lock.value.release();
+console.log(O.isSome(openLock(path, 0o600)) ? "free" : "held");
 child.kill();

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { setTimeout as delay } from "node:timers/promises";
-import { lockFile } from "../../../effects/base/platform/lock_file.ts";
+import { openLock } from "../../../effects/base/platform/lock_file.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
 import { bundled, testInRuntimes } from "../../runtime/replicate/runtimes.ts";
@@ -24,10 +24,10 @@ Deno.test("Deno's lock is free once it is released, while another thread starts 
   await nextMessage();
   try {
     for (let round = 0; round < 300; round++) {
-      const lock = lockFile(path, 0o600);
+      const lock = openLock(path, 0o600);
       assert(O.isSome(lock), `the lock is still held in round ${round}`);
       await delay(1);
-      lock.value();
+      lock.value.release();
     }
   } finally {
     worker.postMessage("stop");

@@ -1,7 +1,7 @@
 // The polling of Node and Bun on Linux.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { lockFile, openLockProbe } from "../../../effects/base/platform/lock_file.ts";
+import { openLock, openLockProbe } from "../../../effects/base/platform/lock_file.ts";
 import { LockPoller } from "../../../effects/runtime/jobs/lock_poller.ts";
 import { SimulatedClock } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -14,7 +14,7 @@ function setUp({ isVisible }: { isVisible: boolean }) {
   const [clock, closing, path] = [new SimulatedClock(), new AbortController(), `${tempDirectory()}/holder`];
   const [holder, standby] = [1, 2].map(() => new LockPoller(path, true));
   const lock = new DisposableStack();
-  lock.defer(O.toUndefined(lockFile(path, 0o600))!);
+  lock.defer(O.toUndefined(openLock(path, 0o600))!.release);
   holder.announce();
   if (!isVisible) Deno.writeTextFileSync(path, "");
   const due: number[] = [];

@@ -22,7 +22,7 @@ import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
 import { type Output, type Progress, withProgress } from "../../../effects/cli/terminal/output.ts";
 import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";
 import type { FailoverCommandOptions, TortureOptions } from "./options.ts";
-import { commandLine, faultRows, formatCount, table, unlessDefault } from "../../../effects/cli/testing/report.ts";
+import { commandLine, faultRows, formatCount, table } from "../../../effects/cli/testing/report.ts";
 
 /** The highest acceptable median failover time, in election timeouts. */
 const MAX_MEDIAN_TIMEOUTS = 2;
@@ -274,4 +274,9 @@ function describeFailovers(
     ["written", `${short.writeMs.toFixed(0)} ms until a store with such a job acknowledged a write (median)`],
     ["closed", `${short.closeMs.toFixed(0)} ms until such a job ran again after a graceful close (median)`],
   ], 10);
+}
+
+/** Returns `value`, or undefined if it equals the default. */
+function unlessDefault<A>(usual: A, value: A): A | undefined {
+  return value === usual ? undefined : value;
 }
