@@ -99,7 +99,7 @@ landingTest(
   },
 );
 
-landingTest(
+releaseTest(
   "the service guide's mistake stops the nodes, fails its test, and is repaired with the printed variable",
   async () => {
     const { cwd, get, launch, logs, post, start, stop } = await serviceCluster((server) =>

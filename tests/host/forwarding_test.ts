@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { type Message, step } from "../../core/mod.ts";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import { left, right } from "../support/either.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { type Envelope, HostCluster, type TextOptions } from "./host_cluster.ts";
 import { captureWarnings, failureOf } from "./sole_host.ts";
@@ -424,7 +424,7 @@ Deno.test("forward: a request that follows an aborted one waits for no tick", as
   }
 });
 
-landingTest("forward: a leader that cannot commit accepts a bounded number of commands, and of senders", async () => {
+releaseTest("forward: a leader that cannot commit accepts a bounded number of commands, and of senders", async () => {
   await using cluster = await forwardingCluster({ machine: { initial: "", apply: () => ["", 0] } });
   const leader = cluster.host(1);
   const answerTo = async (sender: string, number: number, commands: string[], term = leader.node.term) => {

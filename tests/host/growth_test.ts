@@ -6,7 +6,7 @@ import { type HostWrite, memoryHostStorage } from "../../effects/host/mod.ts";
 import { type Procedure, Requests } from "../../effects/host/shell/requests.ts";
 import { settingsOf } from "../../effects/host/shell/settings.ts";
 import { right } from "../support/either.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { COUNTER, TEXT_MACHINE, type TextOptions } from "./host_cluster.ts";
 import { captureWarnings, soleLeader } from "./sole_host.ts";
 
@@ -45,7 +45,7 @@ landingTest("startHost: the storage gets a snapshot after 32 MiB, also one that 
   assertEquals(snapshots.map(({ index }) => index), [33, 65]);
 });
 
-landingTest("startHost: large commands stay in memory for peers while a snapshot would not halve them", async () => {
+releaseTest("startHost: large commands stay in memory for peers while a snapshot would not halve them", async () => {
   const firstEntries = [];
   for (
     const options of [{ machine: largeCounter(40) }, { machine: largeCounter(20) }, {

@@ -7,11 +7,11 @@ import { once } from "node:events";
 import { acceptPeer, sendToPeer } from "../../docs/examples/host/peers.ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { right } from "../support/either.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
 import { TEXT_MACHINE, type TextHost } from "./host_cluster.ts";
 
-landingTest("on Express with its defaults, a burst, a command of 2 MB and a snapshot of 5 MB arrive", async () => {
+releaseTest("on Express with its defaults, a burst, a command of 2 MB and a snapshot of 5 MB arrive", async () => {
   const hosts = new Map<number, TextHost>();
   const app = express().use(express.json());
   app.post("/:id", (request: { params: { id: string }; body: unknown }, response: { end(): void }) => {

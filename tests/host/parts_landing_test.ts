@@ -35,7 +35,7 @@ async function sendSnapshot(bytes: number, link: LinkOptions, seed = 1) {
   return { ms: time * bytes / (125 * link.megabits), time, traffic: traffic.bytes / bytes };
 }
 
-landingTest("parts: a snapshot of 50 MB takes at most 1.5 times the link's minimum with 10 % loss", async () => {
+releaseTest("parts: a snapshot of 50 MB takes at most 1.5 times the link's minimum with 10 % loss", async () => {
   for (let seed = 1; seed <= times(10, 1); seed++) {
     assertLess((await sendSnapshot(50e6, { megabits: 100, loss: 0.1 }, seed)).time, 1.5, `seed ${seed}`);
   }

@@ -5,7 +5,7 @@ import type { CounterNode } from "../../runtime/node/cluster.ts";
 import { Counter } from "../../runtime/node/counter.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { RELEASES } from "../releases.ts";
 import { startCounters } from "./members.ts";
 import { IDS, MixedCluster, OLD } from "./mixed_cluster.ts";
@@ -111,7 +111,7 @@ async function runScenarios(t: Deno.TestContext, release: Release): Promise<void
 
 landingTest("a follower retries with a leader of this release", (t) => runScenarios(t, CURRENT));
 
-landingTest("a follower retries with a leader of 0.11.0", async (t) => {
+releaseTest("a follower retries with a leader of 0.11.0", async (t) => {
   const { clusterVersion, commit } = RELEASES["0.11.0"];
   await runScenarios(t, await loadRelease(commit, clusterVersion, tempDirectory()));
 });

@@ -123,16 +123,21 @@ function closing(listener: HttpListener): AsyncDisposable {
 
 for (const isSecure of [false, true]) {
   const [security, tls] = isSecure ? ["with TLS", CERTIFICATE] : ["without TLS", {}];
+  // The handshakes of a hundred idle connections take seconds.
+  const testBeside = (idle: number) => isSecure && idle > 0 ? releaseTest : landingTest;
 
   for (const [idle, maxConnections] of [[0, Infinity], [100, Infinity], [100, 100]]) {
-    landingTest(`Deno's server conforms ${security}, beside ${idle} of ${maxConnections} connections`, async () => {
-      const listener = listenHttp({ ...LOOPBACK, ...tls, maxConnections }, conformanceHandler());
-      await using _ = closing(listener);
-      await checkConformance({ port: listener.addr.port, isSecure }, true, idle);
-    });
+    testBeside(idle)(
+      `Deno's server conforms ${security}, beside ${idle} of ${maxConnections} connections`,
+      async () => {
+        const listener = listenHttp({ ...LOOPBACK, ...tls, maxConnections }, conformanceHandler());
+        await using _ = closing(listener);
+        await checkConformance({ port: listener.addr.port, isSecure }, true, idle);
+      },
+    );
   }
 
-  landingTest(`node:http conforms in Deno, ${security}`, async () => {
+  testBeside(100)(`node:http conforms in Deno, ${security}`, async () => {
     const listener = serveInNode({ ...LOOPBACK, ...tls }, conformanceHandler());
     await listener.listening;
     await using _ = closing(listener);

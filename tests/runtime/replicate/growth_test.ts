@@ -7,7 +7,7 @@ import { addressOf, IDS, range, World } from "./process_world.ts";
 import { right } from "../../support/either.ts";
 import { RELEASES } from "../../compat/releases.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 
@@ -111,7 +111,7 @@ Deno.test("requests and subscriptions continue in the original cluster, and the 
   await w.wait(store.stopped);
 });
 
-landingTest("the fence rises when a stored premature cluster joins an original that was unreachable", async () => {
+releaseTest("the fence rises when a stored premature cluster joins an original that was unreachable", async () => {
   await using w = new Processes();
   await w.original("job");
   await w.foundPrematurely((n) => w.job(n));
@@ -137,7 +137,7 @@ landingTest("the fence rises when a stored premature cluster joins an original t
   await w.until(() => w.fences.at(-1)! > highest && w.running.size === 1);
 });
 
-landingTest(
+releaseTest(
   "reads, a job and actions that change nothing leave a cluster premature, and a change does not",
   async () => {
     for (const by of [0, 1]) {
@@ -153,7 +153,7 @@ landingTest(
   },
 );
 
-landingTest("a compacted log counts as a change", async () => {
+releaseTest("a compacted log counts as a change", async () => {
   await using w = new Processes();
   await w.original("job");
   await w.foundPrematurely((n) => w.job(n));
@@ -170,7 +170,7 @@ landingTest("a compacted log counts as a change", async () => {
   assertEquals([added.map(({ node }, i) => node === before[i]), w.running.size], [[true, true], 2]);
 });
 
-landingTest("a premature store gives way to a survivor, and says why it cannot join", async () => {
+releaseTest("a premature store gives way to a survivor, and says why it cannot join", async () => {
   await using w = new Processes();
   const old = await w.all(IDS.map((n) => w.store(n)));
   await w.all(old.map((store) => store.dispatch(100)));
