@@ -11,6 +11,7 @@ export function replicaAdvice(protocols: readonly string[]): string {
     return "Unless a majority has outvoted the wrong nodes, decide which node is right, and on each wrong node run " +
       "`RAFT REPAIR <right id>`.";
   }
-  return "If a node has stopped because of this, its error says how to continue. If the nodes keep running, decide " +
-    `which one is right, and call \`repairFrom(id)\` at the others. ${RUNBOOK}`;
+  return "If a node has stopped because of this, its error says how to continue. If a voter is down, start it with the " +
+    "code that it had, so that it can decide. If all nodes keep running, remove the cause, decide which one is right, " +
+    `and call \`repairFrom(id)\` at the others. ${RUNBOOK}`;
 }
