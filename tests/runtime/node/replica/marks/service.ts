@@ -202,8 +202,11 @@ export class Service implements AsyncDisposable {
     await this.clock.runUntil(() => this.node(id).status().integrity?.problem !== "stateCorrupt", 60_000);
   }
 
-  /** Takes a backup, and replaces every directory with it. No node runs afterwards. */
-  async restoreFromBackup(): Promise<void> {
+  /**
+   * Takes a backup, and replaces every directory with it. No node runs afterwards. `libraries` has the nodes that will
+   * start with an older release, which cannot open what a newer one has restored.
+   */
+  async restoreFromBackup(libraries: ReadonlyMap<number, typeof raft> = new Map()): Promise<void> {
     const file = right(await this.wait(this.node(1).backup({ timeoutMs: 30_000 })));
     const shelf = raft.memoryDisk();
     const bytes = new Uint8Array(file.size);
@@ -213,9 +216,10 @@ export class Service implements AsyncDisposable {
     for (const id of [...this.nodes.keys()]) await this.close(id);
     this.disks.clear();
     for (const id of this.cluster.keys()) {
-      const backup = right(raft.openBackup(shelf, "service.backup", this.clock));
-      const storage = raft.fileStorage(FOLDER, { disk: this.disk(id), clock: this.clock });
-      right(await this.wait(raft.restoreBackup(backup, storage, { id, members: this.cluster, random: this.random })()));
+      const { fileStorage, openBackup, restoreBackup } = libraries.get(id) ?? raft;
+      const backup = right(openBackup(shelf, "service.backup", this.clock));
+      const storage = fileStorage(FOLDER, { disk: this.disk(id), clock: this.clock });
+      right(await this.wait(restoreBackup(backup, storage, { id, members: this.cluster, random: this.random })()));
       backup.close();
     }
   }

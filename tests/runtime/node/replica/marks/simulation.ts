@@ -207,7 +207,7 @@ const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
     await run.service.repair(run.pick(run.members.slice(1)), 1);
   },
   async restore(run) {
-    await run.service.restoreFromBackup();
+    await run.service.restoreFromBackup(run.libraries);
     run.members = [1, 2, 3];
     run.code.skipEntries = [];
     await run.startAll();
