@@ -26,8 +26,11 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
-function cannotCompact(reason: string): Problem {
-  return new Problem(`Cannot take a snapshot, so the log was not compacted: ${reason.replace(/\.$/, "")}.`);
+/** The error of a node that is stopping. Its promise `stopped` may resolve much later, once its storage is closed. */
+export class CompactionAborted extends Problem {}
+
+function cannotCompact(reason: string, kind: typeof Problem = Problem): Problem {
+  return new kind(`Cannot take a snapshot, so the log was not compacted: ${reason.replace(/\.$/, "")}.`);
 }
 
 export class Compaction<Command, Reply, Query, Answer> {
@@ -92,7 +95,7 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (applier.corruption !== null) throw cannotCompact("the state is corrupt, and waits for its repair");
     const covered = await this.#compactNow();
     if (machine.durability === undefined && snapshots.failure !== null) throw cannotCompact(snapshots.failure);
-    if (signal.aborted) throw cannotCompact("the node has stopped");
+    if (signal.aborted) throw cannotCompact("the node has stopped", CompactionAborted);
     return covered;
   }
 

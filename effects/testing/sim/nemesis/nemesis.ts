@@ -1,4 +1,5 @@
 // Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
+import { CompactionAborted } from "../../../runtime/node/replica/compaction.ts";
 import type { EventName, EventOf, PlannedEvent, Target } from "../../trials/events.ts";
 import type { ClusterFault } from "../../trials/faults.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
@@ -222,6 +223,7 @@ export class SimulatedNemesis {
     void raft.stopped.then(() => stopped = true);
     this.#cluster.watch(
       raft.compact().catch(async (error) => {
+        if (error instanceof CompactionAborted) return;
         await this.#cluster.sleep(0); // `stopped` resolves after pending requests are rejected
         if (!stopped && host.raft === raft && host.diskFaults.size === 0 && host.faults.corruption === "none") {
           throw error;

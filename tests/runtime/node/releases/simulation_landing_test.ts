@@ -29,6 +29,12 @@ Deno.test("rollouts with rollbacks keep every guarantee under faults", async () 
   assertGreater(migrated.size, seeds);
 });
 
+Deno.test("a snapshot that is requested while its node closes fails no run", async () => {
+  const app = { machine: () => stateMachineOf(SECOND), command, query: () => null };
+  const { faults } = await simulate(app, { seeds: [77], seconds: 20, shrinkRuns: 0 });
+  assertGreater(faults.snapshots, 0);
+});
+
 Deno.test("simulate fails a migrate that is not deterministic", async () => {
   const machine = defineMachine({
     ...RULES,
