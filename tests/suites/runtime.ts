@@ -74,6 +74,7 @@ import "../runtime/node/peers/member_state_test.ts";
 import "../runtime/node/peers/probe_test.ts";
 import "../runtime/node/peers/serve_request_test.ts";
 import "../runtime/node/regressions_test.ts";
+import "../runtime/node/releases/repairs_test.ts";
 import "../runtime/node/replica/applier_stamps_test.ts";
 import "../runtime/node/replica/applier_test.ts";
 import "../runtime/node/replica/compaction_test.ts";

@@ -5,8 +5,8 @@ import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
 import { describeMissingVersion } from "../../../machine/versions/chain.ts";
 import type { Found } from "../../storage/storage.ts";
 import { commandIn } from "../requests/change_history.ts";
-import type { ClusterRecord } from "../state/cluster_record.ts";
-import { switchesIn, switchIn } from "../state/switch_entries.ts";
+import type { ClusterRecord, RecordUpdate } from "../state/cluster_record.ts";
+import { switchIn, updateIn } from "../state/switch_entries.ts";
 
 export interface RecoveredData {
   readonly found: Found;
@@ -29,7 +29,8 @@ export function whyVersionsAreRefused(
   const commit = Math.min(O.toNullable(hardState)?.commit ?? 0, log.last.index);
   let inForce = record.machineVersion ?? 0;
   const needed = new Set<number>();
-  for (let index = Math.max(applied + 1, log.first); index <= commit; index++) {
+  const first = Math.max(applied + 1, log.first);
+  for (let index = first; index <= commit; index++) {
     const entry = log.at(index);
     const change = switchIn(entry);
     if (change !== undefined) needed.add(change.from).add(inForce = change.to);
@@ -38,8 +39,13 @@ export function whyVersionsAreRefused(
   const missing = [...needed].find((version) => !versions.includes(version));
   if (missing !== undefined) return describeMissingVersion(missing, versions);
   const newest = newestOf({ versions });
-  // The node may have applied a switch whose commit it has not stored.
-  const hasSwitched = inForce === newest || switchesIn(log, commit + 1, Infinity).some(({ to }) => to === newest);
-  if (hooks.versions === undefined || hasSwitched || appVersion < newest) return null;
+  if (hooks.versions === undefined || inForce === newest || appVersion < newest) return null;
+  // The node may have applied entries whose commit it has not stored. If corruption has taken the entry that raised
+  // `appVersion`, nothing shows that it was not a switch, and the node must start in order to repair its log.
+  let raise: RecordUpdate = record;
+  for (let index = first; index <= log.last.index && (raise.appVersion ?? 0) < newest; index++) {
+    raise = updateIn(log.at(index));
+  }
+  if ((raise.appVersion ?? 0) < newest || raise.machineSwitch !== undefined) return null;
   return `The cluster has already run \`appVersion\` ${appVersion}. Give the machine a higher \`version\`.`;
 }

@@ -3,11 +3,16 @@ import * as E from "fp-ts/lib/Either.js";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import { type MachineSwitch, recordUpdateIn } from "./cluster_record.ts";
+import { type MachineSwitch, type RecordUpdate, recordUpdateIn } from "./cluster_record.ts";
 
 export function switchIn(entry: Entry): MachineSwitch | undefined {
+  return updateIn(entry).machineSwitch;
+}
+
+/** The update of the cluster record that an entry carries. It is empty for a command. */
+export function updateIn(entry: Entry): RecordUpdate {
   const change = isConfChange(entry) ? decodeConfChange(entry) : null;
-  return change !== null && E.isRight(change) ? recordUpdateIn(change.right.context).machineSwitch : undefined;
+  return change !== null && E.isRight(change) ? recordUpdateIn(change.right.context) : {};
 }
 
 /** The switches among the entries from `first` to `last` that the log has. */
