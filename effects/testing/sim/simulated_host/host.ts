@@ -15,6 +15,7 @@ import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Random } from "../../../base/random/random.ts";
+import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import { scenarioOf } from "../lasting/scenario.ts";
 import { DEFAULT_REQUEST_TIMEOUT, STRICT_CHANGES } from "../plan/plan.ts";
 import type { SimHost } from "../workload.ts";
@@ -110,7 +111,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       recorder: this.#environment.recorder(id),
       arrived,
       accused: (from, reason) =>
-        isOutcast(from) ||
+        isOutcast(from) || this.#mayRefuseAsOutdated(reason) ||
         fail(
           "Correct nodes accept each other's messages",
           `node ${id} ends its connection with node ${from}: ${reason}`,
@@ -211,6 +212,11 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   async deploy(release: number): Promise<void> {
     this.release = release;
     if (this.up) await this.restartWith(this.timeScale, this.priority);
+  }
+
+  /** A removed member holds no switch back, and may still run an older version. The rollout checks the switch itself. */
+  #mayRefuseAsOutdated(reason: string): boolean {
+    return this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
   }
 
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */

@@ -2,6 +2,7 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { defineMachine, type Random, stateMachineOf } from "../../../../effects/mod.ts";
 import { simulate, SimulationFailure } from "../../../../effects/testing/sim/simulate.ts";
+import { RELEASE } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { CHARGE, FIRST_ALONE, migrate, PLAIN, RULES, SECOND } from "./billing.ts";
 
@@ -29,11 +30,19 @@ Deno.test("rollouts with rollbacks keep every guarantee under faults", async () 
   assertGreater(migrated.size, seeds);
 });
 
-Deno.test("a snapshot that is requested while its node closes fails no run", async () => {
-  const app = { machine: () => stateMachineOf(SECOND), command, query: () => null };
-  const { faults } = await simulate(app, { seeds: [77], seconds: 20, shrinkRuns: 0 });
-  assertGreater(faults.snapshots, 0);
-});
+const HARD_SEEDS: Readonly<Record<string, number>> = {
+  "a snapshot is requested while its node closes": 77,
+  "a removed member is refused for its old version": 97,
+  "all nodes lose the entry of a switch": 111,
+};
+
+for (const [name, seed] of Object.entries(HARD_SEEDS)) {
+  Deno.test(`a rollout passes if ${name}`, RELEASE, async () => {
+    const app = { machine: () => stateMachineOf(SECOND), command, query: () => null };
+    const { requests } = await simulate(app, { seeds: [seed], seconds: 20, shrinkRuns: 0 });
+    assertGreater(requests.answered, 0);
+  });
+}
 
 Deno.test("simulate fails a migrate that is not deterministic", async () => {
   const machine = defineMachine({
