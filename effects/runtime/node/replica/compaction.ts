@@ -94,8 +94,8 @@ export class Compaction<Command, Reply, Query, Answer> {
     const { applier, machine, signal, snapshots } = this.#parts;
     if (applier.corruption !== null) throw cannotCompact("the state is corrupt, and waits for its repair");
     const covered = await this.#compactNow();
-    if (machine.durability === undefined && snapshots.failure !== null) throw cannotCompact(snapshots.failure);
     if (signal.aborted) throw cannotCompact("the node has stopped", CompactionAborted);
+    if (machine.durability === undefined && snapshots.failure !== null) throw cannotCompact(snapshots.failure);
     return covered;
   }
 

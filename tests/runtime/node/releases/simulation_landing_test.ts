@@ -32,6 +32,7 @@ Deno.test("rollouts with rollbacks keep every guarantee under faults", async () 
 
 const HARD_SEEDS: Readonly<Record<string, number>> = {
   "a snapshot is requested while its node closes": 77,
+  "a snapshot fails because its node has closed the storage": 253,
   "a removed member is refused for its old version": 97,
   "all nodes lose the entry of a switch": 111,
 };
