@@ -171,7 +171,7 @@ landingTest("hosts with the same seed make the same run", async () => {
 
 /**
  * Node 3 starts late, behind a link on which a snapshot takes 2 to 5 s, and which loses some messages at first. The others
- * write at 30 to 70 % of that link's rate. Returns whether node 3 then lags by under 2 s for 10 s on end. With 30 %
+ * write at 30 to 70 % of what the heartbeats leave. Returns whether node 3 then lags by under 2 s for 10 s on end. With 30 %
  * of the link to spare, the queue of the first 10 s and its repetitions take up to two minutes.
  */
 async function catchesUpOnSlowLink(seed: number) {
@@ -183,10 +183,11 @@ async function catchesUpOnSlowLink(seed: number) {
   }), seed);
   const between = (min: number, max: number) => min + cluster.random.next() * (max - min);
   const commandBytes = padding.length / 25;
-  const bytesPerMs = padding.length / between(2_000, 5_000);
-  const heartbeatBytesPerMs = 1;
-  const envelopeBytes = 400; // of a command's two messages
-  const msPerCommand = (commandBytes + envelopeBytes) / ((bytesPerMs - heartbeatBytesPerMs) * between(0.3, 0.7));
+  const dataBytesPerMs = padding.length / between(2_000, 5_000);
+  // Each tick costs a heartbeat, and the empty append that follows its response. Both list the ids of the storages.
+  const bytesPerMs = dataBytesPerMs + 3.7;
+  const envelopeBytes = 560; // of a command's two messages
+  const msPerCommand = (commandBytes + envelopeBytes) / (dataBytesPerMs * between(0.3, 0.7));
   const [latencyMs, diskMs] = [between(1, 100), between(1, 400)];
   let linkFreeAt = 0;
   cluster.delaysOf = (message) => {
