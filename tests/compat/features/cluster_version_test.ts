@@ -32,7 +32,7 @@ landingTest(
   },
 );
 
-Deno.test("the cluster version rises at once if that member returns upgraded", async () => {
+landingTest("the cluster version rises at once if that member returns upgraded", async () => {
   assertEquals(await versionAfterLostDisk(disguisedAs(SUPPORTED_VERSION - 1), CURRENT), SUPPORTED_VERSION);
 });
 

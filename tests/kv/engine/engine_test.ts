@@ -54,7 +54,7 @@ describe("WATCH", LANDING, () => {
 });
 
 describe("a request beyond a limit", () => {
-  it("changes nothing and does not affect its neighbors in the entry", async () => {
+  it("changes nothing and does not affect its neighbors in the entry", LANDING, async () => {
     const [replica, control] = [new Replica(), new Replica()];
     const [before, after] = [callOf(["rpush", "l", ...numbers(100)], ["set", "s", 1, "ex", 9]), callOf(["lpop", "l"])];
     const writes: Words[] = [["lpop", "l", 50], ["del", "s"], ["flushdb"], ["hset", "h", 1, 2]];

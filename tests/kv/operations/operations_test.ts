@@ -56,7 +56,7 @@ landingTest("a restored cluster has every write acknowledged before the backup",
   await restored.close();
 });
 
-Deno.test("a backup of three nodes can become a cluster of one", async () => {
+landingTest("a backup of three nodes can become a cluster of one", async () => {
   const disk = memoryDisk();
   await withCluster(3, {}, async (cluster) => {
     right(await cluster.waitFor((await cluster.leader()).propose(5)));

@@ -11,7 +11,7 @@ import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { some } from "../../support/either.ts";
 import { Client } from "./client.ts";
 import { assertGood, DELAYS, ELECTION_MS, seeds, withCluster } from "./setup.ts";
-import { releaseTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { runPlan } from "../sim/strict_changes.ts";
 
@@ -44,7 +44,7 @@ releaseTest("clients that share keys have a linearizable history under faults", 
   );
 });
 
-Deno.test("a partitioned leader serves no stale read, with or without a lease", async () => {
+landingTest("a partitioned leader serves no stale read, with or without a lease", async () => {
   for (const seed of seeds(times(16, 1))) {
     for (const leaseReads of [false, true]) {
       await withCluster({ nodes: 5, seed, leaseReads }, async (cluster) => {

@@ -73,7 +73,7 @@ Deno.test("the last server leaves its state to the tie-breaker in one election",
   assertEquals(await processes.close([2, 1], 3), { elections: 1, leader: 3, voters: "3" });
 });
 
-Deno.test("a leaving leader skips a voter that has just stopped hearing it", async () => {
+landingTest("a leaving leader skips a voter that has just stopped hearing it", async () => {
   const processes = await new Processes().start(4, store);
   for (const id of [1, 2, 3]) processes.network.cut(id, 4);
   const began = processes.clock.now();
@@ -81,7 +81,7 @@ Deno.test("a leaving leader skips a voter that has just stopped hearing it", asy
   assertLess(processes.clock.now() - began, 5_000);
 });
 
-Deno.test("a process that is still finishing its job is not chosen", async () => {
+landingTest("a process that is still finishing its job is not chosen", async () => {
   const stuck = (options: Options): Promise<raft.ClusterMember> =>
     raft.runOnLeader(options, () => new Promise(() => {}));
   const processes = await new Processes().start(3, (options, n) => n === 3 ? stuck(options) : job(options));

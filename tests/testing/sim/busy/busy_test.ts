@@ -45,7 +45,7 @@ Deno.test("a sole voter with a long timeout starts and restarts at once", async 
   });
 });
 
-Deno.test("a start that is killed does not delay the next one", async () => {
+landingTest("a start that is killed does not delay the next one", async () => {
   await assertPasses(new BusyFleet(1, { ...OPTIONS, size: 1 }), async (fleet) => {
     const { pods, world } = fleet;
     for (let ms = 0; ms < 10; ms += 0.5) {
