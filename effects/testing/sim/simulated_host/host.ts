@@ -111,7 +111,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       recorder: this.#environment.recorder(id),
       arrived,
       accused: (from, reason) =>
-        isOutcast(from) || this.#mayRefuseAsOutdated(reason) ||
+        isOutcast(from) || this.#mayRefuseAsOutdated(from, reason) ||
         fail(
           "Correct nodes accept each other's messages",
           `node ${id} ends its connection with node ${from}: ${reason}`,
@@ -214,9 +214,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     if (this.up) await this.restartWith(this.timeScale, this.priority);
   }
 
-  /** A removed member holds no switch back, and may still run an older version. The rollout checks the switch itself. */
-  #mayRefuseAsOutdated(reason: string): boolean {
-    return this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
+  /** A removed member holds no switch back, and may still run an older version. */
+  #mayRefuseAsOutdated(peer: NodeId, reason: string): boolean {
+    const isRemoved = this.node !== null && !this.node.configuration.members.includes(peer);
+    return isRemoved && this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
   }
 
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
