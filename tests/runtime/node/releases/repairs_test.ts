@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { landingTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
+import { contentOf } from "../../storage/opening.ts";
 import { FOLDER, IDS } from "../replica/marks/service.ts";
 import { Billing, FIRST, FIRST_ALONE, PLAIN } from "./billing.ts";
 
@@ -31,12 +32,8 @@ for (const [name, releases] of Object.entries(HISTORIES)) {
 
         const disk = billing.disk(3);
         for (const file of disk.list(FOLDER).filter((file) => file.endsWith(extension))) {
-          const opened = disk.open(`${FOLDER}/${file}`);
-          const content = new Uint8Array(opened.size());
-          opened.read(content, 0);
-          opened.close();
           // A segment ends with preallocated zeros.
-          const size = content.findLastIndex((byte) => byte !== 0);
+          const size = contentOf(disk, file).findLastIndex((byte) => byte !== 0);
           disk.flip(`${FOLDER}/${file}`, Math.floor(size * (place + 0.5) / PLACES));
         }
         await billing.deploy(releases.at(-1)!, [3]);
