@@ -101,8 +101,7 @@ export {
 } from "./machine/state_machine.ts";
 export { defineMachine, type VersionedMachine } from "./machine/versions/define_machine.ts";
 export { stateMachineOf } from "./machine/adapter/state_machine_of.ts";
-export { readHistory } from "./runtime/history/read_history.ts";
-export type { NodeHistory } from "./runtime/history/node_history.ts";
+export * from "./history/mod.ts";
 export { jsonCodec } from "./machine/json_codec.ts";
 export { valueCodec } from "./machine/values/codecs.ts";
 export type {

@@ -10,11 +10,15 @@ const LAYERS = [
   "effects/machine/",
   "effects/host/",
   "effects/runtime/",
+  "effects/history/",
   "effects/kv/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
 ];
+
+/** Other layers may import only the `mod.ts` of these layers, so that file lists all that they depend on. */
+const ROOMS = ["effects/history/"];
 
 /** Neither shell imports the other. The order above already keeps `effects/host/` from importing `effects/runtime/`. */
 const SHELLS = { small: "effects/host/", large: "effects/runtime/" };
@@ -68,7 +72,6 @@ const RUNTIME_LAYERS = [
   "start_node.ts",
   "replicate/",
   "jobs/",
-  "history/",
 ];
 
 /** The same rule inside `effects/replay/`. */
@@ -112,6 +115,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
         const imported = url.slice(root.href.length);
         const why = whyForbidden(path, imported, "", LAYERS) ??
           whyOtherShell(path, imported) ??
+          whyPrivate(path, imported) ??
           whyForbidden(path, imported, "effects/base/", BASE_LAYERS) ??
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
@@ -125,6 +129,11 @@ export async function findWrongImports(root: URL): Promise<string[]> {
 function whyOtherShell(path: string, imported: string): string | null {
   const crosses = path.startsWith(SHELLS.large) && imported.startsWith(SHELLS.small);
   return crosses ? "what both shells need belongs in effects/machine/ or effects/base/." : null;
+}
+
+function whyPrivate(path: string, imported: string): string | null {
+  const room = ROOMS.find((room) => imported.startsWith(room) && !path.startsWith(room));
+  return room === undefined || imported === `${room}mod.ts` ? null : `other layers import only ${room}mod.ts.`;
 }
 
 /** Null if `path` may import `imported`, or if one of them is outside `directory`. */

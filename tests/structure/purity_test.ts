@@ -136,6 +136,11 @@ const violations: Record<string, Violation> = {
     files: { "effects/runtime/replicate/a.ts": `export type { A } from "../jobs/b.ts";` },
     says: { layers: "Cannot import effects/runtime/jobs/b.ts in effects/runtime/replicate/a.ts" },
   },
+  "an import that bypasses the entry of a room": {
+    code: "",
+    files: { "effects/cli/a.ts": `export type { A } from "../history/locate.ts";` },
+    says: { layers: "other layers import only effects/history/mod.ts" },
+  },
   "a timeline that imports a view": {
     code: "",
     files: { "effects/replay/timeline/a.ts": `export type { A } from "../explain/b.ts";` },

@@ -1,4 +1,5 @@
-// The areas by which `.ci/run --area` divides the tests. An area is a directory of `tests/`, or `other` for the rest.
+// The areas by which `.ci/run --area` divides the tests. An area is a directory of `tests/` and those that share it,
+// or `other` for the rest.
 import { isGranted } from "./permissions.ts";
 
 /** The slowest areas come first, so that no slow batch of tests runs alone at the end. */
@@ -6,10 +7,13 @@ export const AREAS = ["compat", "testing", "kv", "runtime", "replay", "cli", "ot
 
 export type Area = typeof AREAS[number];
 
+/** The directories that belong to the area of another directory. */
+const SHARED_AREAS: Readonly<Record<string, Area>> = { history: "runtime" };
+
 /** The area of a file in `core/`, `effects/` or `tests/`, by its path from the project's root. */
 export function areaOf(path: string): Area {
   const directory = path.replace(/^(effects|tests)\//, "").split("/")[0];
-  return AREAS.find((area) => area === directory) ?? "other";
+  return AREAS.find((area) => area === directory) ?? SHARED_AREAS[directory] ?? "other";
 }
 
 /** Whether `RAFTFOLD_AREAS`, a list with commas, is empty or includes the file's area. */

@@ -10,7 +10,7 @@ import { type Replica, replicaOf } from "../../machine/replica.ts";
 import { MACHINE, requireMachine } from "../../machine/machine_option.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
-import type { NodeHistory } from "../../runtime/history/node_history.ts";
+import type { NodeHistory } from "../../history/mod.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { chainOf, hasVersion } from "../../machine/versions/chain.ts";
 import { type CheckResult, checkVersions } from "./check_versions.ts";

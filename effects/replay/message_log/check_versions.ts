@@ -5,7 +5,7 @@ import { logCodec } from "../../machine/machine_codecs.ts";
 import { orThrow, replicaOf } from "../../machine/replica.ts";
 import { type AnyMachine, chainOf, describeMissingVersion, type Link } from "../../machine/versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../../machine/versions/migration.ts";
-import type { NodeHistory } from "../../runtime/history/node_history.ts";
+import type { NodeHistory } from "../../history/mod.ts";
 
 export interface CheckResult {
   readonly state: unknown;

@@ -138,11 +138,11 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "history-applies-skipped-entries",
     description: "A history has the commands that the node has skipped.",
-    file: "effects/runtime/history/read_history.ts",
+    file: "effects/history/read_history.ts",
     find: "system, skipEntries);",
     replace: "system);",
     area: "shell",
-    detector: { by: "tests", file: "tests/runtime/history/read_history_landing_test.ts", filter: "applied index" },
+    detector: { by: "tests", file: "tests/history/read_history_landing_test.ts", filter: "applied index" },
     expected: ["a history gives the node's state"],
   },
 ];

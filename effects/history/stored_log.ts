@@ -2,13 +2,13 @@
 // log is a real history.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes } from "../../../core/entry.ts";
-import { Log } from "../../../core/log.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
-import { decodeGuard } from "../../machine/marks/stored_marks.ts";
-import { loadMetadata } from "../node/state/metadata.ts";
-import { listSegments, readSegments, recoverLog } from "../storage/log/recover_log.ts";
-import { readSegmentHeader } from "../storage/log/segment.ts";
+import type { Bytes } from "../../core/entry.ts";
+import { Log } from "../../core/log.ts";
+import { BadInput } from "../base/input/bad_input.ts";
+import { decodeGuard } from "../machine/marks/stored_marks.ts";
+import { loadMetadata } from "../runtime/node/state/metadata.ts";
+import { listSegments, readSegments, recoverLog } from "../runtime/storage/log/recover_log.ts";
+import { readSegmentHeader } from "../runtime/storage/log/segment.ts";
 import { folderOf } from "./read_only.ts";
 
 export interface StoredLog {

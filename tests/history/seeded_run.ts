@@ -1,8 +1,8 @@
 // A cluster in simulated time that goes through everything that decides which commands a node applies.
 import * as E from "fp-ts/lib/Either.js";
-import { contentOf } from "../../../effects/base/disk/content_of.ts";
-import * as raft from "../../../mod.ts";
-import { right } from "../../support/either.ts";
+import { contentOf } from "../../effects/base/disk/content_of.ts";
+import * as raft from "../../mod.ts";
+import { right } from "../support/either.ts";
 
 /** What `apply` has got: the index, the log time and the command. */
 export type Applied = readonly [index: number, time: number, command: string];

@@ -2,16 +2,16 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { cpSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
-import * as raft from "../../../mod.ts";
-import { withStored } from "../../compat/archive.ts";
-import { ROOT } from "../../examples/manual.ts";
-import { find } from "../../examples/programs.ts";
-import { captureWarnings } from "../../host/sole_host.ts";
-import { tempDirectory } from "../../support/directory.ts";
-import { right } from "../../support/either.ts";
-import { runProcess } from "../../support/process.ts";
-import { times } from "../../support/times.ts";
+import { checkMachine } from "../../effects/replay/message_log/mod.ts";
+import * as raft from "../../mod.ts";
+import { withStored } from "../compat/archive.ts";
+import { ROOT } from "../examples/manual.ts";
+import { find } from "../examples/programs.ts";
+import { captureWarnings } from "../host/sole_host.ts";
+import { tempDirectory } from "../support/directory.ts";
+import { right } from "../support/either.ts";
+import { runProcess } from "../support/process.ts";
+import { times } from "../support/times.ts";
 import { type Applied, JOURNAL, type Observed, seededRun, withTime } from "./seeded_run.ts";
 
 const parse = (data: Uint8Array) => JSON.parse(new TextDecoder().decode(data));

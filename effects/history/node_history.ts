@@ -1,5 +1,5 @@
 // `/log` imports this type, so it has a file of its own that leads to no `node:` module.
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes } from "../../core/entry.ts";
 
 /**
  * What `readHistory` returns: a state of a node, and the commands that follow it. Pass it to `checkMachine` of `/log`.

@@ -1,8 +1,8 @@
 // Files that need only the permission to read. `systemDisk` opens every file for writing.
 import fs from "node:fs";
-import type { Bytes } from "../../../core/entry.ts";
-import type { Disk, DiskFile } from "../../base/disk/disk.ts";
-import { Folder } from "../storage/folder.ts";
+import type { Bytes } from "../../core/entry.ts";
+import type { Disk, DiskFile } from "../base/disk/disk.ts";
+import { Folder } from "../runtime/storage/folder.ts";
 
 /** Opens the file at `path`. On Unix, it stays readable if a running node deletes it. */
 export function openReadOnly(path: string): DiskFile {

@@ -1,14 +1,14 @@
 // Finds the storage directory or the backup that a path means. For anything else, the error says what is there.
 import fs from "node:fs";
 import { basename, join } from "node:path";
-import { contentOf } from "../../base/disk/content_of.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
-import { promptsToRead } from "../../base/platform/permissions.ts";
-import { hasMagic } from "../storage/file_header.ts";
-import { sequenceOf } from "../storage/log/segment.ts";
-import { snapshotName } from "../storage/snapshots/snapshot_format.ts";
-import { FORMAT_HEADER } from "../../wire/version.ts";
-import { listInWords } from "../../base/words.ts";
+import { contentOf } from "../base/disk/content_of.ts";
+import { BadInput } from "../base/input/bad_input.ts";
+import { promptsToRead } from "../base/platform/permissions.ts";
+import { hasMagic } from "../runtime/storage/file_header.ts";
+import { sequenceOf } from "../runtime/storage/log/segment.ts";
+import { snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
+import { FORMAT_HEADER } from "../wire/version.ts";
+import { listInWords } from "../base/words.ts";
 import { openReadOnly } from "./read_only.ts";
 
 export interface Location {
