@@ -70,8 +70,23 @@
 
 // The ways to start come first, because the generated reference features the first exports.
 export { startNode } from "./runtime/start_node.ts";
-export { type JobHandle, startJob } from "./runtime/jobs/start_job.ts";
-export * from "./runtime/replicate/mod.ts";
+export {
+  type ClusterMember,
+  type DiscoveringMemberOptions,
+  type DispatchOptions,
+  type JobHandle,
+  type LeaderJob,
+  type MemberOptions,
+  replicate,
+  type ReplicatedStore,
+  type ReplicateOptions,
+  runOnLeader,
+  startJob,
+  type StartJobOptions,
+  StoreError,
+  type StoreJob,
+  type StoreRequestOptions,
+} from "./embedded/mod.ts";
 
 // Nodes and their configuration.
 export { StartFailure, type WhyNotStarted } from "./runtime/node/contract/failures.ts";
@@ -86,7 +101,6 @@ export type { JobStatus } from "./runtime/node/contract/job_status.ts";
 export type { MonitorOptions } from "./runtime/node/contract/monitor_options.ts";
 export { digestOf } from "./runtime/node/replica/digest.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/forming/discovery.ts";
-export type { StartJobOptions } from "./runtime/jobs/start_job_options.ts";
 export {
   type Batch,
   type Codec,

@@ -17,7 +17,7 @@ import { ApplyBatch } from "../runtime/node/replica/apply_batch.ts";
 import { readRecords, SystemState } from "../runtime/node/state/system_state.ts";
 import { formatValue } from "../../core/arguments/format_value.ts";
 import { Problem, reasonOf } from "../base/problem.ts";
-import { COMMAND_CODEC, isStoreSnapshot } from "../runtime/replicate/store_machine.ts";
+import { COMMAND_CODEC, isStoreSnapshot } from "../embedded/mod.ts";
 import type { SessionLimits } from "../runtime/session/sessions.ts";
 import type { SystemRecord } from "../machine/system_record.ts";
 import { isCorruption } from "../runtime/storage/health.ts";

@@ -9,7 +9,7 @@ import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { foldLog } from "../../effects/replay/message_log/mod.ts";
 import { wait } from "../../effects/base/clock/clock.ts";
-import { startTieBreaker } from "../../effects/runtime/replicate/tie_breaker.ts";
+import { startTieBreaker } from "../../effects/embedded/replicate/tie_breaker.ts";
 import {
   fileStorage,
   jsonCodec,

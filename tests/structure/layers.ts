@@ -10,6 +10,7 @@ const LAYERS = [
   "effects/machine/",
   "effects/host/",
   "effects/runtime/",
+  "effects/embedded/",
   "effects/history/",
   "effects/kv/",
   "effects/replay/",
@@ -18,7 +19,7 @@ const LAYERS = [
 ];
 
 /** Other layers may import only the `mod.ts` of these layers, so that file lists all that they depend on. */
-const ROOMS = ["effects/history/"];
+const ROOMS = ["effects/embedded/", "effects/history/"];
 
 /** Neither shell imports the other. The order above already keeps `effects/host/` from importing `effects/runtime/`. */
 const SHELLS = { small: "effects/host/", large: "effects/runtime/" };
@@ -70,9 +71,10 @@ const RUNTIME_LAYERS = [
   "status/",
   "monitor/",
   "start_node.ts",
-  "replicate/",
-  "jobs/",
 ];
+
+/** The same rule inside `effects/embedded/`. */
+const EMBEDDED_LAYERS = ["replicate/", "jobs/", "mod.ts"];
 
 /** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
@@ -118,6 +120,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
           whyPrivate(path, imported) ??
           whyForbidden(path, imported, "effects/base/", BASE_LAYERS) ??
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
+          whyForbidden(path, imported, "effects/embedded/", EMBEDDED_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
         if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);
       }

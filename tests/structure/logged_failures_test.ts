@@ -21,13 +21,13 @@ const OMITTED: Readonly<Record<string, string>> = {
 const UNWATCHED: Readonly<Record<string, string>> = {
   "runtime/client/client_watch.ts": "a client has no node",
   "runtime/node/forming/discovery.ts": "runs before the node; the waiting page shows its reason",
-  "runtime/replicate/member.ts": "logs only the end of the process",
-  "runtime/replicate/outage_watch.ts": "logs each outage once, which the headline shows",
-  "runtime/replicate/predecessor.ts": "runs before the node",
-  "runtime/jobs/standby.ts": "a standby has no node",
-  "runtime/jobs/start_job.ts": "logs only before a node starts, or why it ends",
-  "runtime/replicate/rejoining.ts": "runs between two nodes",
-  "runtime/replicate/inherited_options.ts": "checks the options once, before the start",
+  "embedded/replicate/member.ts": "logs only the end of the process",
+  "embedded/replicate/outage_watch.ts": "logs each outage once, which the headline shows",
+  "embedded/replicate/predecessor.ts": "runs before the node",
+  "embedded/jobs/standby.ts": "a standby has no node",
+  "embedded/jobs/start_job.ts": "logs only before a node starts, or why it ends",
+  "embedded/replicate/rejoining.ts": "runs between two nodes",
+  "embedded/replicate/inherited_options.ts": "checks the options once, before the start",
 };
 
 const test = testsThatNeed("read");
@@ -36,7 +36,9 @@ function sources(): readonly { readonly path: string; readonly text: string }[] 
   const root = fileURLToPath(new URL("../../effects/", import.meta.url));
   return readdirSync(root, { recursive: true, encoding: "utf8" })
     .map((path) => path.replaceAll("\\", "/"))
-    .filter((path) => /^(base|wire|machine|runtime|kv)\/.*\.ts$/.test(path) && !path.startsWith("base/logging/"))
+    .filter((path) =>
+      /^(base|wire|machine|runtime|embedded|kv)\/.*\.ts$/.test(path) && !path.startsWith("base/logging/")
+    )
     .map((path) => ({ path, text: readFileSync(root + path, "utf8") }));
 }
 

@@ -30,6 +30,8 @@ const PURE = {
   `,
   "effects/mod.ts": `export type A = 1;`,
   "effects/base/clock.ts": `export type { Vote } from "../../core/vote.ts";`,
+  "effects/embedded/mod.ts": "export {};",
+  "effects/history/mod.ts": "export {};",
   "effects/wire/frame.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/machine/replica.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/runtime/start_node.ts": `export type { Vote } from "../base/clock.ts";`,
@@ -133,8 +135,8 @@ const violations: Record<string, Violation> = {
   },
   "a member that imports startJob": {
     code: "",
-    files: { "effects/runtime/replicate/a.ts": `export type { A } from "../jobs/b.ts";` },
-    says: { layers: "Cannot import effects/runtime/jobs/b.ts in effects/runtime/replicate/a.ts" },
+    files: { "effects/embedded/replicate/a.ts": `export type { A } from "../jobs/b.ts";` },
+    says: { layers: "Cannot import effects/embedded/jobs/b.ts in effects/embedded/replicate/a.ts" },
   },
   "an import that bypasses the entry of a room": {
     code: "",

@@ -9,9 +9,12 @@ import { createDataDir } from "../../base/input/data_dir.ts";
 import { jsonLogger, textLogger } from "../../base/logging/writers.ts";
 import type { MonitorOptions } from "../../runtime/node/contract/monitor_options.ts";
 import { attempt, type Problem, reasonOf } from "../../base/problem.ts";
-import type { ClusterMember } from "../../runtime/replicate/member.ts";
-import type { DiscoveringMemberOptions, MemberOptions } from "../../runtime/replicate/member_options.ts";
-import { startTieBreaker } from "../../runtime/replicate/tie_breaker.ts";
+import {
+  type ClusterMember,
+  type DiscoveringMemberOptions,
+  type MemberOptions,
+  startTieBreaker,
+} from "../../embedded/mod.ts";
 import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

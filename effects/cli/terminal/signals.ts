@@ -1,5 +1,5 @@
 // Shutdown requests: Ctrl-C, SIGTERM, or the exit of the supervising process.
-import { DUPLICATE_SIGNAL_MS } from "../../runtime/replicate/signals.ts";
+import { DUPLICATE_SIGNAL_MS } from "../../base/platform/duplicate_signal.ts";
 import { watchSupervisor } from "./watch_supervisor.ts";
 
 export interface Signals {

@@ -10,9 +10,9 @@ import {
   replicate,
   type ReplicatedStore,
   runOnLeader,
+  startTieBreaker,
   StoreError,
-} from "../../runtime/replicate/mod.ts";
-import { startTieBreaker } from "../../runtime/replicate/tie_breaker.ts";
+} from "../../embedded/mod.ts";
 import { Deployment, type Pod, type PodProcess } from "./deployment/deployment.ts";
 import { JobRuns } from "./deployment/job_runs.ts";
 import type { ProgramOptions } from "./deployment/programs.ts";

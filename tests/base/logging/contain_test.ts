@@ -7,13 +7,13 @@ import type { NodeHandle } from "../../../effects/runtime/node/api.ts";
 import { SelfWatch } from "../../../effects/runtime/node/leadership/self_watch.ts";
 import { containLogger } from "../../../effects/base/logging/contain.ts";
 import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
-import { OutageWatch } from "../../../effects/runtime/replicate/outage_watch.ts";
+import { OutageWatch } from "../../../effects/embedded/replicate/outage_watch.ts";
 import * as raft from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { waitFor } from "../../support/wait.ts";
-import { simulatedWorld } from "../../runtime/replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 type Options = ReturnType<ReturnType<typeof simulatedWorld>["options"]>;

@@ -1,7 +1,7 @@
 // A program's error may quote a whole response, which must not become a log line.
 import { assertLess, assertMatch } from "@std/assert";
 import { jsonLogger, runOnLeader } from "../../../effects/mod.ts";
-import { simulatedWorld } from "../../runtime/replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 Deno.test("a huge error of a job or a callback is truncated in the log", async () => {
   const { clock, options, run } = simulatedWorld(1);

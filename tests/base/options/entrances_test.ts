@@ -17,10 +17,10 @@ import { options as reducerOptions } from "../../../core/options.ts";
 import { httpServer, kvStateMachine, memoryStore, respServer, sqliteStore } from "../../../effects/kv/mod.ts";
 import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
-import { START_JOB_OPTIONS } from "../../../effects/runtime/jobs/start_job_options.ts";
+import { START_JOB_OPTIONS } from "../../../effects/embedded/jobs/start_job_options.ts";
 import { START_NODE_OPTIONS } from "../../../effects/runtime/node/contract/option_table.ts";
 import * as raft from "../../../mod.ts";
-import { simulatedWorld } from "../../runtime/replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { openLock } from "../../../effects/base/platform/lock_file.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
-import { bundled, testInRuntimes } from "../../runtime/replicate/runtimes.ts";
+import { bundled, testInRuntimes } from "../../embedded/replicate/runtimes.ts";
 
 const ignore = Deno.build.os !== "linux";
 

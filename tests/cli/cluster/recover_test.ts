@@ -10,7 +10,7 @@ import { recoverCommand } from "../../../effects/cli/cluster/cluster_commands.ts
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { replicate } from "../../../effects/runtime/replicate/mod.ts";
+import { replicate } from "../../../effects/embedded/mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";

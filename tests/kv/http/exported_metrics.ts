@@ -1,7 +1,7 @@
 /** Lists the metrics that `serve` exports, for comparison with the reference page. */
 import { expiryGauge, NodeHistograms } from "../../../effects/runtime/monitor/node_metrics.ts";
-import { replicate } from "../../../effects/runtime/replicate/mod.ts";
-import { simulatedWorld } from "../../runtime/replicate/world.ts";
+import { replicate } from "../../../effects/embedded/mod.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { parseMetrics } from "../../runtime/telemetry/prometheus.ts";
 import { withServer } from "./client.ts";
 

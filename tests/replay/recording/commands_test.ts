@@ -10,7 +10,7 @@ import { CapturedOutput } from "../../cli/captured_output.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { type NodeRun, recordOn, singleNodeRun } from "./node_runs.ts";
 import { fileStorage, replicate, systemClock } from "../../../mod.ts";
-import { simulatedWorld } from "../../runtime/replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
 

@@ -4,7 +4,7 @@ import * as t from "io-ts";
 import { connect, jsonCodec } from "../../../effects/runtime/client/mod.ts";
 import * as raft from "../../../mod.ts";
 import { left, right } from "../../support/either.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 /** Replies with the command, and keeps the latest one. */
 const echo = () =>

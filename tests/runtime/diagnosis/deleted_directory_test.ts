@@ -7,7 +7,7 @@ import { right } from "../../support/either.ts";
 import { LANDING, releaseTest, testsIf } from "../../support/tiers.ts";
 import { runDeno } from "../../support/process.ts";
 import { whileAdvancing } from "../../support/time.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { screenOf } from "../status/screen.ts";
 
 // Windows does not let anybody delete or move the directory of an open file.

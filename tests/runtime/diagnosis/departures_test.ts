@@ -8,7 +8,7 @@ import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evide
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import { reportJson } from "../../../effects/runtime/monitor/status.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 async function started() {
   const world = simulatedWorld(4);

@@ -1,7 +1,7 @@
 // What a program learns about its cluster's leader, and about its absence.
 import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type LeaderInfo, replicate, StoreError } from "../../../effects/mod.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 

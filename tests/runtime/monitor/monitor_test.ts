@@ -14,7 +14,7 @@ import { LANDING, releaseTest } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { makeAuthority, makeCertificate } from "../transport/certificates.ts";
 import { inFolder } from "../../support/directory.ts";
 import { waitFor } from "../../support/wait.ts";

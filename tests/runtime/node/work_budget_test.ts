@@ -34,7 +34,7 @@ import { type Clock, wait } from "../../../effects/base/clock/clock.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
-import { replicate, type ReplicatedStore } from "../../../effects/runtime/replicate/mod.ts";
+import { replicate, type ReplicatedStore } from "../../../effects/embedded/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import type { Storage } from "../../../effects/runtime/storage/storage.ts";

@@ -7,7 +7,7 @@ import { nextSteps } from "../../../effects/runtime/findings/next_steps.ts";
 import { explainWait } from "../../../effects/runtime/node/forming/wording.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { Pods } from "../node/forming/pods.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { screenOf } from "./screen.ts";
 
 async function started(size: number) {

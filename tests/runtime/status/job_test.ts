@@ -12,7 +12,7 @@ import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { servedJob } from "./served_job.ts";
 
 /** Three stores on machines that can be paused, five seconds after their start. */

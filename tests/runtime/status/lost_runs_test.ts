@@ -4,13 +4,13 @@ import * as O from "fp-ts/lib/Option.js";
 import { type ClusterMember, runOnLeader, seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { CONNECTIONS_CLOSED } from "../../../effects/runtime/node/contract/job_status.ts";
 import { LostRuns, type LostRunsParts } from "../../../effects/runtime/node/leadership/lost_runs.ts";
-import { startTieBreaker } from "../../../effects/runtime/replicate/tie_breaker.ts";
+import { startTieBreaker } from "../../../effects/embedded/replicate/tie_breaker.ts";
 import { adviseOnJob, describeJob } from "../../../effects/runtime/status/describe_job.ts";
 import { Machine } from "../../../effects/testing/sim/simulated_host/machine.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { screenOf } from "./screen.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 async function started(size: number, tieBreaker?: number) {
   const world = simulatedWorld(size);

@@ -6,7 +6,7 @@ import { Journal } from "../../../effects/runtime/diagnosis/journal.ts";
 import { type Storage, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 import { screenOf } from "./screen.ts";
 import { countingLogger } from "../../../effects/base/logging/recurring.ts";
 

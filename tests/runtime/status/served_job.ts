@@ -11,7 +11,7 @@ import { wait } from "../../../effects/base/clock/clock.ts";
 import { right } from "../../support/either.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 export async function servedJob(size = 3, running = size) {
   const { clock, ids, network, options, run } = simulatedWorld(size);

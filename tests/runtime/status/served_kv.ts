@@ -3,11 +3,11 @@ import * as O from "fp-ts/lib/Option.js";
 import { type HttpServer, httpServer } from "../../../effects/kv/http/mod.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { startMember } from "../../../effects/runtime/replicate/member.ts";
+import { startMember } from "../../../effects/embedded/replicate/member.ts";
 import type { ClusterStatus } from "../../../effects/runtime/status/cluster_status.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../support/either.ts";
-import { simulatedWorld } from "../replicate/world.ts";
+import { simulatedWorld } from "../../embedded/replicate/world.ts";
 
 export const TOKEN = "secret";
 

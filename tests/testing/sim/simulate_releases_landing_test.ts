@@ -1,7 +1,7 @@
 import { assertEquals, assertGreater, assertLess, assertMatch, assertRejects, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { stub } from "@std/testing/mock";
-import { Turns } from "../../../effects/runtime/replicate/turns.ts";
+import { Turns } from "../../../effects/embedded/replicate/turns.ts";
 import { type JobRelease, simulateReleases, type StoreRelease } from "../../../effects/testing/sim/mod.ts";
 import { simulateCluster } from "../../../effects/testing/sim/simulate_releases.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

@@ -10,7 +10,7 @@ import { connect, jsonCodec } from "../../../effects/runtime/client/mod.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { startNode } from "../../../effects/runtime/start_node.ts";
 import type { StateMachine } from "../../../effects/machine/state_machine.ts";
-import { replicate } from "../../../effects/runtime/replicate/replicate.ts";
+import { replicate } from "../../../effects/embedded/replicate/replicate.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { tcpTransport } from "../../../effects/runtime/transport/mod.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";

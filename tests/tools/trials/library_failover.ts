@@ -3,12 +3,7 @@
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
-import {
-  type ClusterMember,
-  type MemberOptions,
-  replicate,
-  runOnLeader,
-} from "../../../effects/runtime/replicate/mod.ts";
+import { type ClusterMember, type MemberOptions, replicate, runOnLeader } from "../../../effects/embedded/mod.ts";
 import { reserveAddresses } from "../processes/ports.ts";
 
 export interface LibraryFailoverOptions {

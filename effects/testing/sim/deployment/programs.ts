@@ -15,7 +15,7 @@ import {
   replicate,
   type ReplicatedStore,
   StoreError,
-} from "../../../runtime/replicate/mod.ts";
+} from "../../../embedded/mod.ts";
 import { startNode } from "../../../runtime/start_node.ts";
 import type { Process } from "../simulated_host/machine.ts";
 

@@ -11,7 +11,7 @@ import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memor
 import { silentLogger } from "../../../../effects/base/logging/logger.ts";
 import type { NodeSettings } from "../../../../effects/runtime/node/contract/settings.ts";
 import { startNode } from "../../../../effects/runtime/start_node.ts";
-import { replicate } from "../../../../effects/runtime/replicate/replicate.ts";
+import { replicate } from "../../../../effects/embedded/replicate/replicate.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../../support/either.ts";

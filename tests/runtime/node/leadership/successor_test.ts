@@ -1,7 +1,7 @@
 // Where leadership goes when processes leave, are removed or are upgraded. Time and the network are simulated.
 import { assertEquals, assertLess, assertNotEquals } from "@std/assert";
 import * as raft from "../../../../mod.ts";
-import { startTieBreaker } from "../../../../effects/runtime/replicate/tie_breaker.ts";
+import { startTieBreaker } from "../../../../effects/embedded/replicate/tie_breaker.ts";
 import { right } from "../../../support/either.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";
 

@@ -107,7 +107,7 @@ export const BLOCKING: readonly Mutant[] = [
   {
     name: "step-is-saved-through-the-next-leader",
     area: "shell",
-    file: "effects/runtime/replicate/save_window.ts",
+    file: "effects/embedded/replicate/save_window.ts",
     find: 'tenure.addEventListener("abort", close);',
     replace: "",
     description: "A run can still dispatch after its node has lost the leadership.",

@@ -76,7 +76,7 @@ export const DISCOVERY: readonly Mutant[] = [
     find: "answer.hasId && hasGrown(",
     replace: "false && hasGrown(",
     description: "A process that starts before the original one, and has elected no leader, never joins it.",
-    detector: { by: "tests", file: "tests/runtime/replicate/growth_test.ts", filter: "in one deploy" },
+    detector: { by: "tests", file: "tests/embedded/replicate/growth_test.ts", filter: "in one deploy" },
     expected: ["a job grows in one deploy"],
   },
   {

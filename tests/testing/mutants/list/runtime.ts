@@ -422,11 +422,11 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "snapshot-forgets-writers",
     area: "shell",
-    file: "effects/runtime/replicate/store_machine.ts",
+    file: "effects/embedded/replicate/store_machine.ts",
     find: "this.tokens = new Map(store?.tokens);",
     replace: "this.tokens = new Map();",
     description: "A process of `replicate` that catches up from a snapshot does not find its commit, and repeats it.",
-    detector: { by: "tests", file: "tests/runtime/replicate/replicate_test.ts", filter: "from a snapshot" },
+    detector: { by: "tests", file: "tests/embedded/replicate/replicate_test.ts", filter: "from a snapshot" },
     expected: ["a dispatch is applied once if its writer learns of the commit from a snapshot"],
   },
 ];

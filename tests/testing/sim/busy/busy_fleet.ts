@@ -2,7 +2,7 @@
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { reportJson } from "../../../../effects/runtime/monitor/status.ts";
 import { reasonOf } from "../../../../effects/base/problem.ts";
-import { replicate, type ReplicatedStore } from "../../../../effects/runtime/replicate/mod.ts";
+import { replicate, type ReplicatedStore } from "../../../../effects/embedded/mod.ts";
 import { summarize } from "../../../../effects/runtime/status/summarize.ts";
 import { Deployment, type Pod, type PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
 import { JobRuns } from "../../../../effects/testing/sim/deployment/job_runs.ts";

@@ -7,8 +7,8 @@ import { Sweep } from "../processes/sweep.ts";
 import { EPISODE_NAMES, runBusy } from "./busy.ts";
 import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
 import { replicate } from "../../../../mod.ts";
-import { IDS } from "../../../runtime/replicate/process_world.ts";
-import { SocketWorld } from "../../../runtime/replicate/socket_world.ts";
+import { IDS } from "../../../embedded/replicate/process_world.ts";
+import { SocketWorld } from "../../../embedded/replicate/socket_world.ts";
 
 const OPTIONS: BusyOptions = {
   size: 3,

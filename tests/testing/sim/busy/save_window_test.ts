@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { wait } from "../../../../effects/base/clock/clock.ts";
-import type { StoreError } from "../../../../effects/runtime/replicate/mod.ts";
+import type { StoreError } from "../../../../effects/embedded/mod.ts";
 import { BusyFleet, type BusyJob } from "./busy_fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
 

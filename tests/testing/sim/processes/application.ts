@@ -7,8 +7,8 @@ import type { RaftKvSettings } from "../../../../effects/kv/serve/settings.ts";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { describeStop } from "../../../../effects/runtime/node/contract/failures.ts";
 import { orThrow } from "../../../../effects/base/problem.ts";
-import { type LeaderJob, runOnLeader } from "../../../../effects/runtime/replicate/mod.ts";
-import { startTieBreaker } from "../../../../effects/runtime/replicate/tie_breaker.ts";
+import { type LeaderJob, runOnLeader } from "../../../../effects/embedded/mod.ts";
+import { startTieBreaker } from "../../../../effects/embedded/replicate/tie_breaker.ts";
 import type { PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
 import { JobRuns } from "../../../../effects/testing/sim/deployment/job_runs.ts";
 import {

@@ -1,6 +1,6 @@
 // The parts of one release that a simulated member needs. A node gets reports only from its own release's transport.
 import { pathToFileURL } from "node:url";
-import { replicate } from "../../../../effects/runtime/replicate/replicate.ts";
+import { replicate } from "../../../../effects/embedded/replicate/replicate.ts";
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
 import { DEFAULT_LIMITS } from "../../../../effects/runtime/transport/limits.ts";
 import { OpenTcpTransport } from "../../../../effects/runtime/transport/tcp/open_tcp_transport.ts";

@@ -6,7 +6,7 @@ import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.t
 import type { RaftNode } from "../../../../effects/runtime/node/contract/raft_node.ts";
 import type { LeaseOptions } from "../../../../effects/runtime/node/contract/settings.ts";
 import { type Random, seededRandom } from "../../../../effects/base/random/random.ts";
-import type { MemberOptions, ReplicatedStore } from "../../../../effects/runtime/replicate/mod.ts";
+import type { MemberOptions, ReplicatedStore } from "../../../../effects/embedded/mod.ts";
 import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
 import { type Build, CURRENT_BUILD } from "./build.ts";
 import { addressOf, Wires } from "./wires.ts";

@@ -1,0 +1,96 @@
+// The fence of a job: an integer that grows with every leader. Terms start again in a recreated cluster, so it counts
+// from a base, the time of the cluster's first job.
+//
+// From cluster version 4, `runOnLeader` logs `fence base N` once, where N is Unix milliseconds. A store with a job logs
+// N as the token of an empty commit by writer 0. In version 4, a fence is N plus the term. From version 5, it is 2N
+// plus the term. After a restore or a recovery, the term is itself a date, and the fence is the term plus the greater
+// of N and the term.
+import * as E from "fp-ts/lib/Either.js";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { type Clock, wait } from "../../base/clock/clock.ts";
+import { MAX_COUNTED_TERM } from "../../runtime/node/forming/sole_member.ts";
+import {} from "../../runtime/node/state/cluster_record.ts";
+import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
+import type { Codec, StateMachine } from "../../machine/state_machine.ts";
+
+/** Where a cluster keeps the base of its fences. */
+export interface FenceBase {
+  /** The base in Unix milliseconds, or 0 until one is committed. */
+  get(): number;
+  /** Makes one attempt to commit `base`. It has no effect if another base came first. */
+  propose(base: number, signal: AbortSignal): Promise<unknown>;
+}
+
+const RETRY_DELAY_MS = 20;
+
+/** The fence for `term`, in which `node` leads. The result is meaningless once `leading` has aborted. */
+export async function fenceFor(
+  term: number,
+  base: FenceBase,
+  node: Pick<RaftNode<never, unknown, never, unknown>, "now">,
+  clock: Clock,
+  leading: AbortSignal,
+): Promise<number> {
+  while (base.get() === 0 && !leading.aborted) {
+    await base.propose(Math.max(1, Math.ceil(node.now())), leading);
+    if (base.get() === 0) await wait(RETRY_DELAY_MS, clock, leading);
+  }
+  return datedFence(base.get(), term);
+}
+
+/**
+ * Twice the date at which the cluster was last created, restored, recovered or taken over by a sole member, plus the
+ * elections since. Each of those events therefore raises it, in any order. It is doubled to exceed `base + term`, the
+ * fence of older releases, in which both numbers can be dates.
+ */
+function datedFence(base: number, term: number): number {
+  return term > MAX_COUNTED_TERM ? Math.max(base, term) + term : 2 * base + term;
+}
+
+const FOREIGN_DATA = "runOnLeader found another application's data. Give it its own dataDir and ports.";
+
+/** The longest encoding of a base has fewer bytes. */
+const MAX_BASE_BYTES = 64;
+
+/** Fails on anything else, because ignoring foreign data would destroy it at the next compaction. */
+const BASE_CODEC: Codec<number> = {
+  encode: (base) => new TextEncoder().encode(`fence base ${base}`),
+  decode(bytes) {
+    const match = bytes.length > MAX_BASE_BYTES ? null : /^fence base (\d+)$/.exec(new TextDecoder().decode(bytes));
+    return match === null ? E.left(FOREIGN_DATA) : E.right(Number(match[1]));
+  },
+};
+
+/** The state machine of `runOnLeader`: it keeps the first base that is proposed. Commands need cluster version 4. */
+export class FenceMachine implements StateMachine<number, null, never, void> {
+  readonly codec: StateMachine<number, null>["codec"] = {
+    command: BASE_CODEC,
+    reply: { encode: () => NO_BYTES, decode: () => E.right(null) },
+  };
+  base = 0;
+
+  apply({ commands }: { readonly commands: readonly number[] }): readonly null[] {
+    this.base ||= commands[0] ?? 0;
+    return commands.map(() => null);
+  }
+
+  query(): void {}
+
+  async *snapshot(): AsyncIterable<Bytes> {
+    if (this.base > 0) yield BASE_CODEC.encode(this.base);
+  }
+
+  async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
+    this.base = 0;
+    for await (const chunk of chunks) {
+      const base = chunk.length === 0 ? E.right(this.base) : BASE_CODEC.decode(chunk);
+      if (E.isLeft(base)) throw new Error(base.left);
+      this.base = base.right;
+    }
+  }
+}
+
+/** Whether a snapshot that begins with `opening` was written by a `FenceMachine`. */
+export function isFenceSnapshot(opening: string): boolean {
+  return /^(fence base |$)/.test(opening);
+}

@@ -1,0 +1,57 @@
+// A store's default directory contains its port, so a store that restarts on another port would start empty beside its
+// own data. A second store in the same working directory differs only in that its directory is in use.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { basename, dirname } from "node:path";
+import { systemDisk } from "../../base/disk/system_disk.ts";
+import { mayRead, mayWrite } from "../../base/platform/permissions.ts";
+import { logDirectory } from "../../runtime/backup/restored_directory.ts";
+import { Folder } from "../../runtime/storage/folder.ts";
+import { readSyncMark, recoverLog } from "../../runtime/storage/log/recover_log.ts";
+import { LOCK } from "../../runtime/storage/open_folder.ts";
+import type { Address } from "../../runtime/storage/storage.ts";
+import { invalidSetting } from "./member_options.ts";
+
+const PORT = /\d+$/;
+
+/** Throws a `StartFailure` if a store would found a cluster in the default `directory`, beside the data of another port. */
+export function refuseDataOfOtherPort(directory: string, cluster: readonly Address[]): void {
+  const port = PORT.exec(directory)?.[0];
+  // A process on a port that `cluster` does not have can only join.
+  if (!cluster.some((address) => address.endsWith(`:${port}`))) return;
+  const unused = otherPortsOf(directory).filter(hasUnusedData);
+  if (unused.length === 0) return;
+  throw invalidSetting(
+    `This store would start empty in ${directory}, but the data of another port is in ${unused.join(" and ")}. ` +
+      `To use that data, keep its port in cluster. To move it to the new port, also set dataDir to "${unused[0]}" ` +
+      `and address to the new address. To start empty, delete it, or set dataDir to "${directory}".`,
+  );
+}
+
+/** The directories that differ from a new `directory` only in the port. It is empty if `directory` has data. */
+function otherPortsOf(directory: string): readonly string[] {
+  const [parent, own] = [dirname(directory), basename(directory)];
+  if (!mayRead(parent) || !mayWrite(parent)) return [];
+  const names = O.toNullable(O.tryCatch(() => systemDisk(parent).list(""))) ?? []; // the storage reports the failure
+  const others = names.filter((name) => name !== own && name.replace(PORT, "") === own.replace(PORT, ""));
+  return others.length === 0 || hasEntries(logFolder(directory)) ? [] : others.map((name) => `${parent}/${name}`);
+}
+
+/** A directory that cannot be opened is not this program's. */
+function hasUnusedData(directory: string): boolean {
+  const folder = logFolder(directory);
+  const unlock = O.toUndefined(O.flatten(O.tryCatch(() => folder.list().length > 0 ? folder.lock(LOCK) : O.none)));
+  unlock?.();
+  return unlock !== undefined && hasEntries(folder);
+}
+
+/** A start that has failed, as on a busy port, leaves a log without entries. A damaged log counts as data. */
+function hasEntries(folder: Folder): boolean {
+  if ((readSyncMark(folder)?.metadata.position.last.index ?? 0) > 0) return true;
+  const recovered = recoverLog(folder);
+  return E.isLeft(recovered) || (O.isSome(recovered.right) && recovered.right.value.log.last.index > 0);
+}
+
+function logFolder(directory: string): Folder {
+  return new Folder(systemDisk(logDirectory(directory)), "");
+}

@@ -1,0 +1,341 @@
+// The state machine of `replicate`. Its log holds changes of the state, so applying it runs no user code.
+//
+// A commit is a compare-and-swap: it names the revision that it was computed from, and has no effect on any other. That
+// also makes it safe to send a commit twice.
+//
+// Before cluster version 4 the log held actions, which every replica passed to the reducer. Those still apply until the
+// first `Part` seals the log. The first commit contains the whole state, so it never depends on their replay.
+//
+// A command is a line of JSON with the fields of `Part`, and then up to 256 Ki characters of a commit. A commit is JSON
+// with one patch per action (`json_patch.ts`). A snapshot is the table of `serialize` in `frozen_json.ts`, whose row 0
+// holds the state, and from cluster version 4 also the revision and the idempotency keys.
+import * as E from "fp-ts/lib/Either.js";
+import * as t from "io-ts";
+import { createHash } from "node:crypto";
+import { parseJson } from "../../base/parse_json.ts";
+import type { Bytes, NodeId } from "../../../core/entry.ts";
+import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
+import { jsonCodec } from "../../machine/json_codec.ts";
+import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
+import type { Batch, Codec, StateMachine } from "../../machine/state_machine.ts";
+import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
+import { FrozenJson, serialize } from "./frozen_json.ts";
+import type { Patch } from "./json_patch.ts";
+import { reducerError, type StoreError } from "./store_request.ts";
+import type { LeadershipEvent } from "../../../core/leadership/view.ts";
+
+/** An entry can hold a whole batch of changes, so replaying one is slow compared with most state machines. */
+export const ENTRIES_PER_SNAPSHOT = 2_000;
+
+/**
+ * The writer of the one commit whose token is the base of the job's fences. No node has this id. Releases without jobs
+ * keep every writer's last token too, so a store can gain a job while they still run.
+ */
+export const FENCE_WRITER = 0;
+
+/** The changes of one batch of actions. */
+export interface Commit {
+  /** In the first commit, the state before `patches`. */
+  readonly initial?: Patch;
+  readonly patches: readonly Patch[];
+  /** The `appVersion` whose shape the state has afterwards. */
+  readonly version: number;
+  /** How many of the oldest idempotency keys expire. The writer decides, so replicas need no common settings. */
+  readonly expiredKeys: number;
+  readonly keys: readonly KeyRecord[];
+  /** Former ephemeral members whose tokens are dropped. */
+  readonly formerWriters?: readonly NodeId[];
+}
+
+/** An action that was applied with an idempotency key. */
+export interface KeyRecord {
+  readonly key: string;
+  /** A hash of the action. */
+  readonly digest: string;
+  /** Unix milliseconds. */
+  readonly time: number;
+  /** The JSON of the caller's result, or null. */
+  readonly result: string | null;
+}
+
+/** A piece of a commit's JSON. The last piece applies the commit. With a `count` of 0, it only asks for a turn or passes. */
+export interface Part {
+  readonly writer: NodeId;
+  /** Identifies the commit. */
+  readonly token: string;
+  /** The revision that the commit was computed from. */
+  readonly base: number;
+  readonly index: number;
+  readonly count: number;
+  /** How long other writers should wait for this one when it is its turn. With 0, it needs no turn. */
+  readonly turnMs: number;
+  /** Whether the writer of this commit keeps a place in the queue of turns. */
+  readonly again?: boolean;
+  /** Marks a commit that changes nothing, with the number of its acknowledged actions. The store's own commits have 0. */
+  readonly noOps?: number;
+  readonly text: string;
+}
+
+/** A command from before cluster version 4. */
+export interface LegacyAction {
+  /** Identifies the `dispatch` call. */
+  readonly id: string;
+  readonly action: unknown;
+  /** The first command fixes the initial state, so replicas agree even if they were started with different ones. */
+  readonly initial?: unknown;
+}
+
+export type StoreCommand = Part | LegacyAction;
+
+/** Why a legacy action was rejected, or null. */
+export type StoreReply = { readonly reason: StoreError["reason"]; readonly message: string } | null;
+
+export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & {
+  notifyLeadership(event: LeadershipEvent): Promise<unknown>;
+  writeEnded(beganAt: number): void;
+};
+
+/** The reply to a legacy action that came too late. It had no effect. */
+const SEALED: StoreReply = { reason: "Replaced", message: "The cluster was upgraded." };
+
+export interface StoreObserver {
+  /** If not, the states of a commit are neither frozen nor passed to `changed`. That is so during a restart. */
+  wantsEachState(): boolean;
+  /** Called with each new state, the `appVersion` of its shape, and the revision that it belongs to. */
+  changed(state: unknown, version: number, revision: number): void;
+  /** Called with the first state, if it is committed without a change. */
+  initialized(state: unknown, version: number, revision: number): void;
+  /** Called for each part, except the duplicates of a commit that was applied. */
+  partApplied(part: Part, isCommitted: boolean): void;
+  /** Called for each legacy action. Applying waits for the result. */
+  legacyApplied(error: StoreError | null): void | Promise<void>;
+}
+
+/** What a snapshot holds besides the state. Older releases ignore it. */
+interface Bookkeeping {
+  readonly revision: number;
+  readonly version: number;
+  readonly tokens: readonly (readonly [NodeId, string])[];
+  readonly staged: readonly (readonly [NodeId, Staged])[];
+  readonly keys: readonly KeyRecord[];
+}
+
+/** What only the writer of a commit knows about it. */
+interface ExpectedCommit {
+  readonly token: string;
+  readonly from: unknown;
+  /** The state after each patch, which saves computing them again. */
+  readonly states: readonly unknown[];
+  /** A function, because measuring the state is needed only while a disk is nearly full. */
+  addsData(): boolean;
+}
+
+/** The parts of a commit that have arrived so far. */
+interface Staged {
+  readonly token: string;
+  readonly texts: readonly string[];
+}
+
+export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null, void> {
+  readonly codec: StateMachine<StoreCommand, StoreReply>["codec"] = { command: COMMAND_CODEC, reply: REPLY_CODEC };
+  readonly [HAS_FIXED_RULES]: true = true;
+  readonly json: FrozenJson = new FrozenJson();
+  /** The number of applied commits. */
+  revision = 0;
+  /** The `appVersion` whose shape the state has. */
+  version = 0;
+  /** Whether legacy actions have ended. */
+  isSealed = false;
+  /** Why the state that legacy actions produced must be neither used nor stored, or null. */
+  distrust: string | null = null;
+  /** The idempotency keys, oldest first. */
+  keys: Map<string, KeyRecord> = new Map();
+  /** The token of each writer's last applied commit. */
+  tokens: Map<NodeId, string> = new Map();
+  /** The commit that this process has sent. */
+  expected: ExpectedCommit | null = null;
+  /** May be a draft (`FrozenJson.applyToDraft`), so only `#commit` reads it directly. */
+  #state: unknown;
+  #staged = new Map<NodeId, Staged>();
+  readonly #reducer: (state: unknown, action: unknown) => unknown;
+  readonly #clock: Clock;
+  readonly #observer: StoreObserver;
+
+  constructor(reducer: (state: unknown, action: unknown) => unknown, clock: Clock, observer: StoreObserver) {
+    this.#reducer = reducer;
+    this.#clock = clock;
+    this.#observer = observer;
+  }
+
+  /** The frozen state. Undefined until the first commit or legacy action. */
+  get state(): unknown {
+    this.json.freezeDrafts();
+    return this.#state;
+  }
+
+  /** The base of the job's fences, or 0 until a job has run. */
+  get fenceBase(): number {
+    return Number(this.tokens.get(FENCE_WRITER) ?? 0);
+  }
+
+  async apply({ commands }: Batch<StoreCommand, StoreReply>): Promise<readonly StoreReply[]> {
+    const slice = new TimeSlice(this.#clock);
+    const replies: StoreReply[] = [];
+    for (const command of commands) {
+      if (slice.isOver) await slice.pause();
+      replies.push("writer" in command ? this.#applyPart(command) : await this.#applyLegacy(command));
+    }
+    return replies;
+  }
+
+  /** Only the proposing node asks, so the writer's own knowledge of its commit suffices. */
+  mayGrow(command: StoreCommand): boolean {
+    if (!("writer" in command)) return true;
+    if (command.writer === FENCE_WRITER) return false; // the job may be what frees space
+    return command.count > 0 && (this.expected?.token !== command.token || this.expected.addsData());
+  }
+
+  /** Reads use `state` once this has returned. */
+  query(): void {
+    if (this.distrust !== null) throw new Error(this.distrust);
+  }
+
+  async digest(): Promise<string> {
+    const hash = createHash("sha256");
+    for await (const chunk of this.snapshot()) hash.update(chunk);
+    return hash.digest("hex").slice(0, 32);
+  }
+
+  async *snapshot(): AsyncIterable<Bytes> {
+    this.query();
+    const { revision, state: root, version } = this;
+    const [tokens, staged, keys] = [[...this.tokens], [...this.#staged], [...this.keys.values()]];
+    const store: Bookkeeping | undefined = this.isSealed ? { revision, version, tokens, staged, keys } : undefined;
+    const slice = new TimeSlice(this.#clock);
+    for (const line of serialize({ root, store })) {
+      yield ENCODER.encode(line);
+      if (slice.isOver) await slice.pause();
+    }
+  }
+
+  async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
+    const decoder = new TextDecoder();
+    let text = "";
+    for await (const chunk of chunks) text += decoder.decode(chunk, { stream: true });
+    // A tie-breaker's snapshot is empty until the first command.
+    const snapshot = text === "" ? {} : await this.json.deserialize(text, new TimeSlice(this.#clock));
+    const { root, store } = snapshot as { readonly root: unknown; readonly store?: Bookkeeping };
+    this.#state = root;
+    this.revision = store?.revision ?? 0;
+    this.version = store?.version ?? 0;
+    this.isSealed = store !== undefined;
+    this.distrust = null;
+    this.tokens = new Map(store?.tokens);
+    this.#staged = new Map(store?.staged);
+    this.keys = new Map(store?.keys.map((record) => [record.key, record]));
+    if (root !== undefined) this.#observer.changed(root, this.version, this.revision);
+  }
+
+  #applyPart(part: Part): null {
+    this.isSealed = true;
+    if (this.tokens.get(part.writer) === part.token) return null;
+    const text = part.base === this.revision ? this.#assemble(part) : null;
+    if (text !== null) this.#commit(part, parseJson(text));
+    this.#observer.partApplied(part, text !== null);
+    return null;
+  }
+
+  /** Returns the commit's JSON if this part completes it. */
+  #assemble({ count, index, text, token, writer }: Part): string | null {
+    if (count <= 1) return count === 1 ? text : null;
+    const staged = this.#staged.get(writer);
+    const earlier = staged?.token === token ? staged.texts : [];
+    if (index !== earlier.length) return null;
+    const texts = [...earlier, text];
+    this.#staged.set(writer, { token, texts });
+    return texts.length === count ? texts.join("") : null;
+  }
+
+  #commit({ token, writer }: Part, { expiredKeys, formerWriters, initial, keys, patches, version }: Commit): void {
+    const known = this.expected?.token === token && this.expected.from === this.state ? this.expected.states : null;
+    if (initial !== undefined) {
+      const event = this.state === undefined ? "initialized" : "changed";
+      this.#state = this.json.apply(undefined, initial);
+      if (patches.length === 0) this.#observer[event](this.state, version, this.revision + 1);
+    }
+    const isObserved = known !== null || this.#observer.wantsEachState();
+    patches.forEach((patch, i) => {
+      if (!isObserved) return void (this.#state = this.json.applyToDraft(this.#state, patch));
+      const before = this.state;
+      this.#state = known !== null && initial === undefined ? known[i] : this.json.apply(before, patch);
+      if (this.state !== before) this.#observer.changed(this.state, version, this.revision + 1);
+    });
+    let expired = 0;
+    for (const key of expiredKeys > 0 ? this.keys.keys() : []) {
+      if (expired++ === expiredKeys) break;
+      this.keys.delete(key);
+    }
+    for (const record of keys) this.keys.set(record.key, record);
+    this.revision++;
+    this.version = version;
+    this.distrust = null;
+    for (const former of formerWriters ?? []) this.tokens.delete(former);
+    this.tokens.set(writer, token);
+    this.#staged.clear();
+  }
+
+  async #applyLegacy({ action, initial }: LegacyAction): Promise<StoreReply> {
+    if (this.isSealed) return SEALED;
+    if (this.state === undefined) this.#state = this.json.freeze(initial, "initialState");
+    const before = this.state;
+    let error: StoreError | null = null;
+    try {
+      this.#state = this.json.freeze(this.#reducer(before, action), "state", before, "legacy");
+    } catch (thrown) {
+      error = reducerError(thrown);
+    }
+    if (this.state !== before) this.#observer.changed(this.state, 0, this.revision);
+    await this.#observer.legacyApplied(error);
+    return error && { reason: error.reason, message: error.message };
+  }
+}
+
+const ENCODER = new TextEncoder();
+/** A part may start with U+FEFF. */
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+
+const LEGACY_CODEC = jsonCodec<LegacyAction>(
+  t.intersection([t.type({ id: t.string, action: t.unknown }), t.partial({ initial: t.unknown })]),
+);
+
+const HEADER_CODEC = jsonCodec<Omit<Part, "text">>(
+  t.intersection([
+    t.type({ writer: t.number, token: t.string, base: t.number, index: t.number, count: t.number, turnMs: t.number }),
+    t.partial({ again: t.boolean, noOps: t.number }),
+  ]),
+);
+
+const NEWLINE = 10;
+
+/** A part is a line of JSON and then its text. A legacy action is JSON without a newline. */
+export const COMMAND_CODEC: Codec<StoreCommand> = {
+  encode(command) {
+    if (!("writer" in command)) return LEGACY_CODEC.encode(command);
+    const { again, base, count, index, noOps, text, token, turnMs, writer } = command;
+    const header = { writer, token, base, index, count, turnMs, again: again || undefined, noOps };
+    return ENCODER.encode(`${JSON.stringify(header)}\n${text}`);
+  },
+  decode(bytes) {
+    const end = bytes.indexOf(NEWLINE);
+    if (end < 0) return LEGACY_CODEC.decode(bytes);
+    const header = HEADER_CODEC.decode(bytes.subarray(0, end));
+    return E.isLeft(header) ? header : E.right({ ...header.right, text: DECODER.decode(bytes.subarray(end + 1)) });
+  },
+};
+
+const REPLY_CODEC = jsonCodec(t.union([t.null, t.type({ reason: t.string, message: t.string })])) as Codec<StoreReply>;
+
+/** Whether a snapshot that begins with `opening` was written by a `StoreMachine`. */
+export function isStoreSnapshot(opening: string): boolean {
+  return /^\[\{("root":|"store":|\})/.test(opening);
+}
