@@ -70,7 +70,8 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
     const error = listsIdZero(durable.configuration) ? "InvalidId" : configuration.left;
     return E.left({ type: "InvalidConfiguration", error });
   }
-  const [first, last] = [log.snapshot.index, log.lastIndex];
+  const first = log.snapshot.index;
+  const last = log.lastIndex;
   const stored = O.isSome(hardState) ? hardState.value : { term: 0, vote: O.none, commit: first };
   // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
   // compacted.

@@ -11,7 +11,10 @@ export function closestName(typed: string, names: Iterable<string>): string | un
   let fewestEdits = Math.floor((letters.length + 2) / 3) + 1;
   for (const name of names) {
     const edits = editDistance(letters, lettersOf(name));
-    if (edits < fewestEdits) [closest, fewestEdits] = [name, edits];
+    if (edits < fewestEdits) {
+      closest = name;
+      fewestEdits = edits;
+    }
   }
   return closest;
 }

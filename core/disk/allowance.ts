@@ -23,10 +23,12 @@ const GROWTH_SHARE = 1 / 2;
 const WRITE_SHARE = 1 / 4;
 
 /** What a request may rewrite while the store has room for that, and the few pages that a delete gets in any case. */
-const [USUAL_WRITE_BYTES, MIN_WRITE_BYTES] = [256 << 10, 32 << 10];
+const USUAL_WRITE_BYTES = 256 << 10;
+const MIN_WRITE_BYTES = 32 << 10;
 
 /** A script that cleans up may first have to write a flag. Scripts get this much more, down to this mark. */
-const [SMALL_GROWTH_BYTES, SMALL_GROWTH_MARK] = [4 << 10, 1 / 8];
+const SMALL_GROWTH_BYTES = 4 << 10;
+const SMALL_GROWTH_MARK = 1 / 8;
 
 /** How long a small allowance outlasts its room. The flush of a delete can take all free space for a moment. */
 const GRACE_MS = 5_000;

@@ -85,7 +85,9 @@ export function noVerdict(): DiskVerdict {
 
 export function assessDisks(before: DiskVerdict, seen: DiskObservation): DiskVerdict {
   const samples = collectSamples(before, seen);
-  const [full, excused, outdated]: NodeId[][] = [[], [], []];
+  const full: NodeId[] = [];
+  const excused: NodeId[] = [];
+  const outdated: NodeId[] = [];
   let limit: Sample | undefined;
   let isTight = false;
   for (const [id, sample] of samples) {
@@ -113,7 +115,8 @@ export function isDispensable({ excused, samples }: DiskVerdict, seen: DiskObser
 function collectSamples(before: DiskVerdict, seen: DiskObservation): DiskVerdict["samples"] {
   const samples = new Map<NodeId, Sample>();
   for (const id of seen.configuration.members) {
-    const [space, earlier] = [currentReport(seen, id)?.space, before.samples.get(id)];
+    const space = currentReport(seen, id)?.space;
+    const earlier = before.samples.get(id);
     if (space !== undefined) samples.set(id, space === earlier?.space ? earlier : toSample(id, space, earlier, seen));
   }
   return samples;

@@ -179,7 +179,11 @@ function answerOf(
   const shared = sharedName(state, view);
   const address = O.toNullable(ownAddress(state, view));
   return {
-    ...{ incarnation: view.incarnation, founders, address, hasId: true, sawCluster: true },
+    incarnation: view.incarnation,
+    founders,
+    address,
+    hasId: true,
+    sawCluster: true,
     assignedId: idOf(view, incarnation) ?? null,
     incarnations: new Map([...view.incarnations].filter(([id]) => founders.has(id))),
     leader: leads(view) ? address : memberOf(view, O.toUndefined(view.leader))?.address ?? null,

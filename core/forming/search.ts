@@ -45,11 +45,21 @@ export function beginSearch(config: Config, { boundAddress, canResolve, stored }
   const sharedName = sharedNameOf(seeds, canResolve);
   const state: Searching = {
     phase: "Searching",
-    ...{ config, list, boundAddress, contacts, unconfirmed },
+    config,
+    list,
+    boundAddress,
+    contacts,
+    unconfirmed,
     waitedMs: 0,
     sharedName,
     answer: {
-      ...{ incarnation, sawCluster, hasId: false, assignedId: null, leader: null, address: null, names: list },
+      incarnation,
+      sawCluster,
+      hasId: false,
+      assignedId: null,
+      leader: null,
+      address: null,
+      names: list,
       founders: listedFounders(config),
       incarnations: new Map(),
       ...config.isEphemeral && { declarations: [{ incarnation, ...joinRequest(config, sharedName) }] },

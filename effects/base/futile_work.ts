@@ -13,7 +13,8 @@ export class FutileWorkWatch {
   /** Call at each tick. Returns the values to suggest for a limit on `waiting` if the node must warn, or else null. */
   tick({ applied, log, options }: Node, waiting: number): SuggestedLimits | null {
     const { appendedAt, givenUp, hasReplied } = this;
-    [this.hasReplied, this.givenUp] = [false, 0];
+    this.hasReplied = false;
+    this.givenUp = 0;
     const sample = { applied, last: Math.max(log.lastIndex, appendedAt), hasReplied, givenUp, waiting };
     const [state, limits] = observeWork(this.#state, sample, options.electionTick);
     this.#state = state;

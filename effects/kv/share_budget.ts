@@ -7,7 +7,8 @@ import { fromLatin1 } from "./engine/words.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
 import type { ClusterLimits, KvAnswer, KvQuery } from "./machine/query.ts";
 
-const [CHECK_MS, RETRY_MS] = [1_000, 100];
+const CHECK_MS = 1_000;
+const RETRY_MS = 100;
 
 /** Stored limits without this version give a write a smaller share of the budget, as logs of 0.3.0 require. */
 const DEFAULTS_VERSION = 5;
@@ -43,7 +44,8 @@ export async function shareBudget(node: KvNode, budget: number, required: boolea
 
 /** Shares a budget until it is closed. A node without clients needs this too, because it applies every request. */
 export function keepSharingBudget(node: KvNode, budget: number, clock: Clock): { close(): void } {
-  let [isClosed, isShared] = [false, false];
+  let isClosed = false;
+  let isShared = false;
   let cancel: Cancel = () => {};
   const share = async (): Promise<void> => {
     isShared = await shareBudget(node, budget, false) !== undefined || budget === Infinity;

@@ -52,7 +52,8 @@ export function replicaOf<State>(
 ): MachineReplica<State> {
   const commandCodec = logCodec("commandCodec", machine.commandCodec);
   const stateCodec = logCodec("stateCodec", machine.stateCodec);
-  const [plainCommandCodec, plainStateCodec] = [plainJsonOf(commandCodec), plainJsonOf(stateCodec)];
+  const plainCommandCodec = plainJsonOf(commandCodec);
+  const plainStateCodec = plainJsonOf(stateCodec);
   const hasPlainVariant = plainStateCodec !== stateCodec;
   // The copy shows at once whether a snapshot can hold the state, and keeps hosts in one process from sharing it. Old logs
   // began with a copy through JSON, in which `Array(3).fill({})` is three objects, and must replay to the same state.

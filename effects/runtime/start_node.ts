@@ -401,7 +401,12 @@ function run<Command, Reply, Query, Answer>(
     },
     formerAddress,
     last,
-    ...{ id, incarnation, starts, clock, random, logger },
+    id,
+    incarnation,
+    starts,
+    clock,
+    random,
+    logger,
   };
   return pipe(
     () => transport.open(local, inbound),

@@ -160,7 +160,8 @@ function readRestricted(reader: Reader): HostMessage {
 
 function readWithReason(reader: Reader): HostMessage {
   reader.u8();
-  const [moveReason, message] = [reader.string(), readHostMessage(reader)];
+  const moveReason = reader.string();
+  const message = readHostMessage(reader);
   if (!mayHaveReason(message.type)) throw reader.failure(`a ${message.type} with a reason`);
   return Object.assign(message, { moveReason });
 }

@@ -93,7 +93,8 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  const [stalls, trusts] = [(bits & AVOIDS_STALLS) === 0, (bits & CHECKS_PEERS) === 0];
+  const stalls = (bits & AVOIDS_STALLS) === 0;
+  const trusts = (bits & CHECKS_PEERS) === 0;
   if (stalls && !trusts) throw reader.failure("invalid reducer options (no release checks peers but stalls)");
   if (stalls) return withEtcdStalls(read.right);
   return trusts ? withEtcdTrust(read.right) : read.right;

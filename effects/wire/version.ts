@@ -172,6 +172,7 @@ function incompatible(
 }
 
 function range(oldest: Version, newest: Version): string {
-  const [from, to] = [`${oldest.major}.${oldest.minor}`, `${newest.major}.${newest.minor}`];
+  const from = `${oldest.major}.${oldest.minor}`;
+  const to = `${newest.major}.${newest.minor}`;
   return from === to ? from : `${from} to ${to}`;
 }

@@ -138,7 +138,8 @@ class SystemFile implements DiskFile {
   // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
   #isGoneFrom(name: string): boolean {
     try {
-      const [named, own] = [fs.statSync(name), fs.fstatSync(this.#file)];
+      const named = fs.statSync(name);
+      const own = fs.fstatSync(this.#file);
       return own.nlink === 0 && own.ino !== named.ino;
     } catch (error) {
       return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR"; // A lack of permission proves nothing.
@@ -147,7 +148,8 @@ class SystemFile implements DiskFile {
 
   // Forget the descriptors, because the operating system reuses them for the next files.
   close(): void {
-    const [file, syncFile] = [this.#file, this.#syncFile];
+    const file = this.#file;
+    const syncFile = this.#syncFile;
     this.#file = this.#syncFile = CLOSED;
     try {
       attempt(this.#path, () => fs.closeSync(file));

@@ -11,7 +11,8 @@ const ESCAPES = /[\udc80-\udcff]+/gu;
 export function decodeWithEscapes(bytes: Uint8Array): string {
   const whole = BARE_UTF_8.decode(bytes);
   if (!whole.includes("\ufffd")) return whole;
-  let [text, start] = ["", 0];
+  let text = "";
+  let start = 0;
   for (let at = 0; at < bytes.length;) {
     const length = characterLengthAt(bytes, at);
     if (length === 0) {

@@ -76,7 +76,8 @@ export class FileDecoder {
     const { decoder, encoding } = this.#file;
     const isEscaped = this.#escapesBytes && encoding === "utf-8";
     const end = bytes.length - (isEscaped && !isLast ? unfinishedBytes(bytes) : 0);
-    const [whole, isFirst] = [bytes.subarray(0, end), this.#decodedBytes === 0];
+    const whole = bytes.subarray(0, end);
+    const isFirst = this.#decodedBytes === 0;
     this.#requireEncoding(encoding, whole);
     this.#held = Uint8Array.from(bytes.subarray(end));
     if (!isEscaped) return decoder.decode(whole, { stream: !isLast });

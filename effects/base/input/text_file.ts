@@ -47,7 +47,8 @@ function isPem(source: string): boolean {
 
 /** How an error names a file. A secret is often passed in place of its path, so only an evident path is quoted. */
 export function nameOf(source: string, option = ""): string {
-  const [text, top] = [`${source}`, /^.+?(?=[\\/])/.exec(source)?.[0]];
+  const text = `${source}`;
+  const top = /^.+?(?=[\\/])/.exec(source)?.[0];
   if (isPem(text)) return option || "the PEM text";
   const isPath = /^.{0,200}\.\w{1,5}$/.test(text) || existsSync(text) || (top !== undefined && existsSync(top));
   return isPath ? text : `${option} (name hidden, because it may be a secret)`.trimStart();

@@ -59,7 +59,8 @@ function messageOf(error: unknown): string {
 }
 
 function traceOf(error: unknown): string {
-  const [{ stack }, message] = [Object(error), messageOf(error)];
+  const { stack } = Object(error);
+  const message = messageOf(error);
   if (typeof stack !== "string") return message;
   return stack.includes(message) ? stack : `${message}\n${stack}`;
 }

@@ -109,7 +109,8 @@ function requestBackup(
   return pipe(
     TE.tryCatch(
       async () => {
-        const [request, watch] = [new AbortController(), new AbortController()];
+        const request = new AbortController();
+        const watch = new AbortController();
         const gaveUp = watchNode(options, parts, watch.signal).then((why) => {
           if (!watch.signal.aborted) queueMicrotask(() => request.abort());
           throw new Failure(`Cannot take a backup from ${address}: ${why}`);

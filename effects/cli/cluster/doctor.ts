@@ -217,7 +217,8 @@ function sortByImportance(findings: readonly Finding[]): readonly Finding[] {
 
 function describeScope(reports: readonly NodeReport[]): string {
   const starts = reports.map(({ since }) => new Date(since).toISOString().slice(0, 19).replace("T", " ")).sort();
-  const [since, latest] = [starts[0], starts.at(-1)];
+  const since = starts[0];
+  const latest = starts.at(-1);
   const limit = latest === since ? "" : ` (all of them since ${latest})`;
   const ids = reports.map(({ id }) => id).join(", ");
   const removed = removedIn(reports);
@@ -259,8 +260,16 @@ const MAX_RESPONSE_BYTES = 1 << 20;
 
 /** The overview of a node that waits in discovery. */
 const NO_CLUSTER: ClusterStatus = {
-  ...{ health: "unavailable", problems: [], notes: [], members: [], failureTolerance: null },
-  ...{ cluster: "", leader: null, term: 0, commit: 0, observer: 0 },
+  health: "unavailable",
+  problems: [],
+  notes: [],
+  members: [],
+  failureTolerance: null,
+  cluster: "",
+  leader: null,
+  term: 0,
+  commit: 0,
+  observer: 0,
 };
 
 const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {

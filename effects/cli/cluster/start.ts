@@ -174,7 +174,8 @@ function startupBanner(
     const leads = O.isSome(leader) && leader.value === id ? "  (leads)" : "";
     return `  node ${id}   Redis ${resp}   HTTP http://${http}/   pid ${pids[i]}${leads}`;
   });
-  const [first, last] = [all[0], all[all.length - 1]];
+  const first = all[0];
+  const last = all[all.length - 1];
   const [, port] = first.resp.split(":");
   const curl = IS_WINDOWS ? "curl.exe" : "curl"; // in Windows PowerShell, `curl` is an alias of another command
   return [

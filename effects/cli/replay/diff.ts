@@ -110,7 +110,8 @@ interface DivergingStep {
 function firstDivergingStep(timeline: Timeline, other: Reducer): DivergingStep | null {
   for (let number = 1; number <= timeline.length; number++) {
     const { message, node, outbox, place, step } = timeline.step(number);
-    const [before, after] = [timeline.before(number), timeline.after(number)];
+    const before = timeline.before(number);
+    const after = timeline.after(number);
     const difference = stepDiffers({ number: step, ms: 0, before, message, after, outbox }, other);
     if (difference !== null) return { node, difference, place };
   }
@@ -273,7 +274,8 @@ async function compareNodes(
   const right = reducer === null ? await indexByNode(otherName, second) : left;
   const nodes = [...new Set([...left.nodes.keys(), ...right.nodes.keys()])].sort((a, b) => a - b);
   if (left.nodes.size === 1 && right.nodes.size === 1 && nodes.length > 1) {
-    const [[one], [two]] = [left.nodes.keys(), right.nodes.keys()];
+    const [one] = left.nodes.keys();
+    const [two] = right.nodes.keys();
     throw new BadInput(`${firstName} is a recording of node ${one}, and ${otherName} of node ${two}.`);
   }
   if (left.cluster !== null && right.cluster !== null && left.cluster !== right.cluster) {

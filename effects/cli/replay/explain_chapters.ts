@@ -177,7 +177,8 @@ function indexNotFound(timeline: Timeline, index: number): NotFound {
 }
 
 function termNotFound(term: number, terms: readonly number[]): NotFound {
-  const [first, last] = [terms[0], terms[terms.length - 1]];
+  const first = terms[0];
+  const last = terms[terms.length - 1];
   const known = terms.length === 0 ? "no term" : first === last ? `term ${first}` : `terms ${first} to ${last}`;
   return new NotFound(`--term: no node campaigned for or led term ${term}; these recordings contain ${known}.`);
 }

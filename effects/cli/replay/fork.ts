@@ -95,7 +95,8 @@ function forkCluster(
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out, to } = options;
   return attempt(async () => {
-    const [{ length }, isLog] = [input.recordings, to === "log"];
+    const { length } = input.recordings;
+    const isLog = to === "log";
     if (segment !== undefined) {
       throw new BadInput(
         isLog

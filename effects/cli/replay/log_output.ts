@@ -51,7 +51,8 @@ export function logOf(
 }
 
 function* interleave(events: Iterable<RunEvent>, disruptions: readonly TimedDisruption[]): Generator<WholeRunEvent> {
-  let [steps, next] = [0, 0];
+  let steps = 0;
+  let next = 0;
   for (const event of events) {
     if (event.type !== "step") continue;
     for (; disruptions[next]?.after <= steps; next++) yield disruptions[next];

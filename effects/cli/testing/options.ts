@@ -19,7 +19,8 @@ export function parseSeeds(text: string, extra: readonly SeedRange[] = []): E.Ei
     if (first === undefined) {
       return E.left(`expected comma-separated numbers or ranges such as 1..1000, got "${part}"`);
     }
-    const [from, to] = [Number(first), Number(last)];
+    const from = Number(first);
+    const to = Number(last);
     if (from > to) return E.left(`"${part}" ends before it begins. Write ${to}..${from}`);
     if (to > MAX_SEED && !extra.some((limits) => isWithin({ from, to }, limits))) {
       return E.left(`a seed must be at most ${MAX_SEED}, got ${to}`);

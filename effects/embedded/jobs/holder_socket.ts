@@ -44,7 +44,8 @@ export interface HolderSocket {
 /** Resolves with undefined if the file system, the runtime's permissions or a shortage allow no socket. */
 export async function openHolderSocket(directory: string): Promise<HolderSocket | undefined> {
   const name = `holder.${randomName(systemRandom, 6)}.sock`;
-  const [draft, path] = [name.replace(/sock$/, "part"), `${directory}/${name}`];
+  const draft = name.replace(/sock$/, "part");
+  const path = `${directory}/${name}`;
   let stopListening: (() => void) | undefined;
   const close = (): void => {
     O.tryCatch(() => fs.unlinkSync(path));

@@ -200,7 +200,9 @@ class Standby {
 
   /** Listens before it looks at the other sockets again, so that two standbys cannot both replace a note. */
   async #claim(lock: HeldLock, id: string): Promise<Hold | undefined> {
-    const [directory, note, path] = [this.#directory, this.#note, this.#path];
+    const directory = this.#directory;
+    const note = this.#note;
+    const path = this.#path;
     const hasSockets = needsSocket(path);
     const socket = hasSockets ? await openHolderSocket(directory) : undefined;
     let hold: Hold | undefined;

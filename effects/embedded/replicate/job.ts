@@ -121,7 +121,9 @@ export class JobRunner {
 
   /** Resolves when the run has been aborted and has returned, with its error if it failed, or else null. */
   async #run(fence: number, lease: AbortSignal): Promise<LogFields | null> {
-    const [run, leading, returned] = [new AbortController(), new AbortController(), new AbortController()];
+    const run = new AbortController();
+    const leading = new AbortController();
+    const returned = new AbortController();
     const aborted = new Promise((resolve) => run.signal.addEventListener("abort", resolve));
     const saving = new SaveWindow(this.#clock, this.#node.tenure());
     const stop = (): void => {

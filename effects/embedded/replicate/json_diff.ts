@@ -304,7 +304,8 @@ function contentsOf(item: unknown): unknown {
 
 /** The objects and arrays of `root` that are in `known`, or null if they far outnumber the others. */
 function knownPartsOf(root: unknown, known: ObjectSet): Set<unknown> | null {
-  const [fresh, parts] = [new Set([root]), new Set<unknown>()];
+  const fresh = new Set([root]);
+  const parts = new Set<unknown>();
   for (const queue of [fresh, parts]) {
     for (const parent of queue) {
       if (queue === parts && parts.size > MAX_STATE_TO_COPY_RATIO * fresh.size) return null;

@@ -30,7 +30,8 @@ export function refuseDataOfOtherPort(directory: string, cluster: readonly Addre
 
 /** The directories that differ from a new `directory` only in the port. It is empty if `directory` has data. */
 function otherPortsOf(directory: string): readonly string[] {
-  const [parent, own] = [dirname(directory), basename(directory)];
+  const parent = dirname(directory);
+  const own = basename(directory);
   if (!mayRead(parent) || !mayWrite(parent)) return [];
   const names = O.toNullable(O.tryCatch(() => systemDisk(parent).list(""))) ?? []; // the storage reports the failure
   const others = names.filter((name) => name !== own && name.replace(PORT, "") === own.replace(PORT, ""));

@@ -515,7 +515,8 @@ export class Store {
   #commitBatch(): Promise<void> {
     const { machine } = this;
     const began = this.#clock.now();
-    const [header, from] = [this.#newHeader(), machine.state];
+    const header = this.#newHeader();
+    const from = machine.state;
     const diskFull = this.#diskFull;
     this.#diskFull = null;
     const draft: Draft = {
@@ -552,7 +553,8 @@ export class Store {
   }
 
   async #commit(draft: Draft, { began, from, header, initial, leading }: BatchStart): Promise<void> {
-    const [{ machine }, version] = [this, this.#appVersion];
+    const { machine } = this;
+    const version = this.#appVersion;
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
     const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},"patches":[${

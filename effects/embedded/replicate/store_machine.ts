@@ -209,7 +209,9 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
   async *snapshot(): AsyncIterable<Bytes> {
     this.query();
     const { revision, state: root, version } = this;
-    const [tokens, staged, keys] = [[...this.tokens], [...this.#staged], [...this.keys.values()]];
+    const tokens = [...this.tokens];
+    const staged = [...this.#staged];
+    const keys = [...this.keys.values()];
     const store: Bookkeeping | undefined = this.isSealed ? { revision, version, tokens, staged, keys } : undefined;
     const slice = new TimeSlice(this.#clock);
     for (const line of serialize({ root, store })) {

@@ -67,7 +67,8 @@ class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void>
       // The first commit contains the whole state, and ends the distrust.
       legacyApplied: () => void (store.distrust = NEEDS_REDUCER),
     });
-    const [ofJob, ofStore] = [this.#job.codec, store.codec];
+    const ofJob = this.#job.codec;
+    const ofStore = store.codec;
     this.codec = {
       command: {
         encode: (command) =>

@@ -240,7 +240,8 @@ class StorageFile {
   }
 
   #closeFiles(): void {
-    const [file, replacement] = [this.#file, this.#replacement];
+    const file = this.#file;
+    const replacement = this.#replacement;
     this.#file = this.#replacement = null;
     try {
       file?.close();

@@ -19,7 +19,8 @@ export function proposerOf(settings: Settings, driver: Driver, requests: Request
   });
   let held = 0;
   const proposeLater: Propose = async (command, options) => {
-    const [copy, { ticks }] = [copyData(command), requests];
+    const copy = copyData(command);
+    const { ticks } = requests;
     held++;
     const waited = await waitForFormat(options);
     held--;

@@ -87,7 +87,8 @@ export class WriteQueue {
 
   /** A new commit index or field of the host normally waits for the next write. This requests one, so that an idle node stores it. */
   storeChanges(): void {
-    const [{ keepsValues, marks, storageIds }, stored] = [this.#fields, this.#storedFields];
+    const { keepsValues, marks, storageIds } = this.#fields;
+    const stored = this.#storedFields;
     const isStored = this.#stored.commit === this.#hardState.commit && storageIds === stored.storageIds &&
       keepsValues === stored.keepsValues && marks === stored.marks;
     if (!isStored) this.add(HARD_STATE_ONLY);

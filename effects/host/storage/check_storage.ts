@@ -140,7 +140,8 @@ async function perform(
   const reopen = async (): Promise<string | null> => {
     await close();
     const opened = storage = await call("open", () => open(done.length === 0));
-    const [writes, stored] = [done.filter((one) => one !== "reopen"), await call("read", () => opened.read())];
+    const writes = done.filter((one) => one !== "reopen");
+    const stored = await call("read", () => opened.read());
     return findDifference(writes, stored) ?? (handwritten ? null : findLostField(writes.length, stored));
   };
 
@@ -240,7 +241,8 @@ function fieldsOf(count: number): HostFields {
 }
 
 function findLostField(count: number, stored: unknown): string | null {
-  const [expected, actual] = [fieldsOf(count), lastHardState(stored)];
+  const expected = fieldsOf(count);
+  const actual = lastHardState(stored);
   const name = count === 0 ? undefined : REQUIRED_FIELDS.find((name) => actual[name] !== expected[name]);
   if (name === undefined) return null;
   const problem = `hardState.${name} differs. Store the whole hard state, for example as JSON. ` +

@@ -30,7 +30,8 @@ export const BITMAP_COMMANDS: readonly DataCommand[] = [
     "2.2.0 O(1) write denyoom",
     "Sets a bit and returns its old value",
     ([key, position, bit], limits) => {
-      const [offset, on] = [bitOffset(position), isWord(bit, "1")];
+      const offset = bitOffset(position);
+      const on = isWord(bit, "1");
       if (!on && !isWord(bit, "0")) fail("bit is not an integer or out of range");
       if (offset >= 8 * limits.maxAppendedBytes) fail(FAILURES.TooLong);
       return { command: { type: "SetBit", cf: "default", key, offset, on }, reply: asResult };
@@ -75,7 +76,8 @@ export const BITMAP_COMMANDS: readonly DataCommand[] = [
     "2.6.0 O(N) write denyoom",
     "Combines values bitwise and stores the result",
     function* (context, [name, to, ...keys]) {
-      const [combine, isNot] = [OPERATIONS.get(keyword(name)) ?? fail(SYNTAX_ERROR), isWord(name, "not")];
+      const combine = OPERATIONS.get(keyword(name)) ?? fail(SYNTAX_ERROR);
+      const isNot = isWord(name, "not");
       if (isNot && keys.length > 1) fail("BITOP NOT must be called with a single source key.");
       const values = yield* mapSteps(keys, (key) => context.string(key) ?? NO_BYTES);
       const result = new Uint8Array(values.reduce((max, { length }) => Math.max(max, length), 0));

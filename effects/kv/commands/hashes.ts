@@ -106,7 +106,8 @@ export const HASH_COMMANDS: readonly DataCommand[] = [
     "2.0.0 O(1) write denyoom fast",
     "Increments an integer field",
     (context, [key, field, word]) => {
-      const [by, hash] = [int64(word), context.findOrCreate(key, "hash")];
+      const by = int64(word);
+      const hash = context.findOrCreate(key, "hash");
       const sum = by + int64(getField(hash, field) ?? formatInt64(0n), "hash value is not an integer");
       setField(context, hash, field, isInt64(sum) ? formatInt64(sum) : fail(FAILURES.Overflow));
       hash.changed("hincrby");
@@ -165,7 +166,8 @@ function setField({ space }: Context, { tree }: Collection, field: Bytes, value:
 }
 
 function* setFields(context: Context, [key, ...words]: Args, name: string): Steps<RespReply> {
-  const [fields, hash] = [inPairs(words, wrongArity(name)), context.findOrCreate(key, "hash")];
+  const fields = inPairs(words, wrongArity(name));
+  const hash = context.findOrCreate(key, "hash");
   const added = yield* countSteps(fields, ({ key, value }) => setField(context, hash, key, value));
   hash.changed("hset");
   return name === "hmset" ? OK : integer(added);

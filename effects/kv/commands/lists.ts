@@ -102,7 +102,9 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "1.0.0 O(S+N) readonly",
     "Returns a range of elements",
     function* (context, [key, first, last]) {
-      const [start, stop, { size, tree }] = [int(first), int(last), context.find(key, "list")];
+      const start = int(first);
+      const stop = int(last);
+      const { size, tree } = context.find(key, "list");
       return list(yield* mapSteps(tree.items(...ranksOf(size, start, stop)), ({ value }) => bulk(value)));
     },
   ),
@@ -111,7 +113,9 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "1.0.0 O(N) write",
     "Keeps only a range of elements",
     (context, [key, first, last]) => {
-      const [start, stop, found] = [int(first), int(last), context.find(key, "list")];
+      const start = int(first);
+      const stop = int(last);
+      const found = context.find(key, "list");
       const [from, to] = ranksOf(found.size, start, stop);
       found.tree.remove(to, found.size);
       found.tree.remove(0, from);
@@ -124,7 +128,8 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "2.2.0 O(N) write denyoom",
     "Inserts an element next to another",
     function* (context, [key, where, pivot, element]) {
-      const [isBefore, found] = [either(where, "before", "after"), context.find(key, "list")];
+      const isBefore = either(where, "before", "after");
+      const found = context.find(key, "list");
       const [rank] = yield* search(found, pivot, false, 1);
       if (rank === undefined) return integer(found.exists ? -1 : 0);
       insertElement(found, isBefore ? rank : rank + 1, element);
@@ -136,7 +141,8 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "1.0.0 O(N+M) write",
     "Removes occurrences of an element",
     function* (context, [key, word, element]) {
-      const [count, found] = [int(word), context.find(key, "list")];
+      const count = int(word);
+      const found = context.find(key, "list");
       const ranks = yield* search(found, element, count < 0, Math.abs(count) || Infinity);
       yield* mapSteps(count < 0 ? ranks : ranks.reverse(), (rank) => found.tree.remove(rank, rank + 1));
       return affected(found, "lrem", ranks.length);
@@ -147,7 +153,9 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "6.0.6 O(N) readonly",
     "Returns the indexes of an element",
     function* (context, [key, element, ...words]) {
-      let [rank, count, maxLength] = [1, -1, Infinity];
+      let rank = 1;
+      let count = -1;
+      let maxLength = Infinity;
       parseOptions(words, {
         rank: (word) =>
           rank = int(word) ||
@@ -199,7 +207,8 @@ function* take(source: Collection, end: End, count: number): Steps<RespReply[]> 
 function pop(end: End): Handler {
   return function* (context, [key, word, extra]) {
     if (extra !== undefined) fail(wrongArity(`${end}pop`));
-    const [count, source] = [word && atLeast(0, word), context.find(key, "list")];
+    const count = word && atLeast(0, word);
+    const source = context.find(key, "list");
     if (count === undefined) return (yield* take(source, end, 1))[0] ?? NIL;
     return source.exists ? list(yield* take(source, end, count)) : NO_LIST;
   };
@@ -214,7 +223,8 @@ function blockingPop(end: End): Handler {
 }
 
 function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
-  const [{ keys, isFirst, count }, timeoutMs] = [multiPop(args, "left", "right"), seconds && timeout(seconds)];
+  const { keys, isFirst, count } = multiPop(args, "left", "right");
+  const timeoutMs = seconds && timeout(seconds);
   const source = yield* context.firstOf(keys, "list");
   if (source === undefined) return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs);
   return list([bulk(source.key), list(yield* take(source, isFirst ? "l" : "r", count))]);

@@ -56,10 +56,13 @@ export interface Members {
 /** `HSCAN`, `SSCAN` and `ZSCAN`. */
 export function scanMembers({ type, compact, replies }: Members): Handler {
   return function* (context, [key, word, ...words]) {
-    const [cursor, found] = [parseCursor(word), context.find(key, type)];
+    const cursor = parseCursor(word);
+    const found = context.find(key, type);
     const { pattern, count } = scanOptions(found.exists ? words : [], false);
-    const [all, results] = [compact(found), [] as RespReply[]];
-    let [left, last] = [all?.length ?? Math.min(count, context.limits.maxScanCount), 0];
+    const all = compact(found);
+    const results = [] as RespReply[];
+    let left = all?.length ?? Math.min(count, context.limits.maxScanCount);
+    let last = 0;
     for (const item of all ?? found.tree.items(found.tree.rank(withUint48(cursor)))) {
       const hash = readUint48(item.key);
       if (left-- <= 0 && hash !== last) return list([text(`${hash}`), list(results)]);

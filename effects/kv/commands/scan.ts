@@ -29,7 +29,9 @@ export const SCAN_COMMANDS: readonly DataCommand[] = [
       const { pattern, count, type } = scanOptions(words, true);
       const start = cursor === 0 ? NO_BYTES : context.lookUp("cursors", withUint48(cursor)) ?? fail(UNKNOWN_CURSOR);
       const keys: RespReply[] = [];
-      let [left, last, next] = [Math.min(count, context.limits.maxScanCount), NO_BYTES, 0];
+      let left = Math.min(count, context.limits.maxScanCount);
+      let last = NO_BYTES;
+      let next = 0;
       yield* visitKeys(context, start, literalPrefix(pattern), left + 1, (key) => {
         if (left-- <= 0) next = saveCursor(context, key.subarray(0, commonPrefix(last, key) + 1));
         else if (
@@ -48,7 +50,8 @@ export const SCAN_COMMANDS: readonly DataCommand[] = [
     (context, [position]) => integer(saveCursor(context, position)),
   ),
   command("KEYS pattern", "1.0.0 O(N) readonly", "Returns all keys that match", function* (context, [pattern]) {
-    const [keys, { maxKeys }] = [[] as RespReply[], context.limits];
+    const keys = [] as RespReply[];
+    const { maxKeys } = context.limits;
     yield* visitKeys(
       context,
       NO_BYTES,

@@ -92,7 +92,8 @@ function sourceOf(context: Context, sha: Bytes): Bytes | undefined {
 function* load(context: Context, source: Bytes, kind: keyof typeof MAX_BYTES): Steps<Script> {
   const { followUps, registries } = context.environment;
   const sha = sha1(source);
-  const [script, name] = [yield* compile(sha, source, context.space.journal), fromLatin1(sha)];
+  const script = yield* compile(sha, source, context.space.journal);
+  const name = fromLatin1(sha);
   if ((context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined) return script;
   if (kind === "loadedScripts") registries[0].evaluatedScripts.delete(name);
   if (followUps === undefined || context.call.isGuest) registries[0][kind].put(name, source, MAX_BYTES[kind]);

@@ -108,7 +108,9 @@ function configure({ space: { limits } }: Context, [action, name, value, ...memb
     limits.update({ [setting]: number });
     return OK;
   }
-  const [id, bytes, known] = [int(name), int(value), limits.current?.budgets ?? {}];
+  const id = int(name);
+  const bytes = int(value);
+  const known = limits.current?.budgets ?? {};
   const budgets = members.map((word) => int(word)).map((member) => [member, member === id ? bytes : known[member]]);
   limits.update({ budgets: Object.fromEntries(budgets.filter(([, budget]) => budget > 0)) });
   return OK;

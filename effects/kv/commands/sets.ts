@@ -92,7 +92,8 @@ export const SET_COMMANDS: readonly DataCommand[] = [
     "Removes and returns random members",
     function* (context, [key, word, extra]) {
       if (extra !== undefined) fail(SYNTAX_ERROR);
-      const [count, source] = [word && atLeast(0, word), context.find(key, "set")];
+      const count = word && atLeast(0, word);
+      const source = context.find(key, "set");
       const items = yield* sample(context, source, count ?? 1);
       yield* mapSteps(items, ({ key }) => source.tree.delete(key));
       if (items.length > 0) source.changed("spop");
@@ -154,7 +155,8 @@ export function* combineMembers(
   limit = Infinity,
 ): Steps<readonly Pair[]> {
   const [first, ...others] = operation === "inter" ? sources.toSorted((a, b) => a.size - b.size) : sources;
-  const [result, seen] = [[] as Pair[], new Set<string>()];
+  const result = [] as Pair[];
+  const seen = new Set<string>();
   for (const source of operation === "union" ? sources : [first]) {
     for (const item of sortedIntegers(source) ?? source.tree.items()) {
       const belongs = operation === "union"

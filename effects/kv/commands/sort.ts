@@ -34,8 +34,14 @@ export const SORT_COMMANDS: readonly DataCommand[] = [
 ];
 
 function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Steps<RespReply> {
-  let [by, offset, count, direction, isAlpha, isUnsorted] = ["#", 0, -1, 1, false, false];
-  const [patterns, destinations]: [string[], Bytes[]] = [[], []];
+  let by = "#";
+  let offset = 0;
+  let count = -1;
+  let direction = 1;
+  let isAlpha = false;
+  let isUnsorted = false;
+  const patterns: string[] = [];
+  const destinations: Bytes[] = [];
   parseOptions(words, {
     asc: () => direction = 1,
     desc: () => direction = -1,
@@ -46,7 +52,11 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
     store: mayStore && ((destination) => destinations[0] = destination),
   });
   let elements = yield* elementsOf(context, key);
-  if (isUnsorted && context.space.describe(key)?.type === "set") [by, isAlpha, isUnsorted] = ["#", true, false];
+  if (isUnsorted && context.space.describe(key)?.type === "set") {
+    by = "#";
+    isAlpha = true;
+    isUnsorted = false;
+  }
   if (!isUnsorted) {
     const weightOf = lookupOf(context, by);
     context.space.journal.borrow(ROW_BYTES * elements.length);

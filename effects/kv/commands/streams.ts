@@ -107,7 +107,8 @@ function parseTrim(args: Args, isAdd: boolean): TrimOptions {
     return value < 0 ? fail(`The ${name} argument must be >= 0.`) : value;
   };
   for (; options.end < args.length; options.end++) {
-    const [name, left] = [keyword(args[options.end]), args.length - 1 - options.end];
+    const name = keyword(args[options.end]);
+    const left = args.length - 1 - options.end;
     if ((name === "maxlen" || name === "minid") && left > 0) {
       if (options.threshold !== undefined) {
         fail("syntax error, MAXLEN and MINID options at the same time are not compatible");
@@ -201,7 +202,8 @@ function entries(
 
 function range(isReversed: boolean): Handler {
   return function* (context, [key, a, b, ...words]) {
-    const [first, last] = [parseBound(isReversed ? b : a, "start"), parseBound(isReversed ? a : b, "end")];
+    const first = parseBound(isReversed ? b : a, "start");
+    const last = parseBound(isReversed ? a : b, "end");
     let count = Infinity;
     parseOptions(words, { count: (word) => count = Math.max(0, int(word)) });
     const stream = context.find(key, "stream");
@@ -211,7 +213,8 @@ function range(isReversed: boolean): Handler {
 
 function* read(context: Context, args: Args): Steps<RespReply> {
   const start = args.findIndex((word, i) => i % 2 === 0 && isWord(word, "streams")) + 1;
-  let [count, timeoutMs] = [Infinity, -1];
+  let count = Infinity;
+  let timeoutMs = -1;
   parseOptions(start > 0 ? args.slice(0, start - 1) : args, {
     count: (word) => count = Math.max(0, int(word)) || Infinity,
     block(word) {
@@ -226,10 +229,12 @@ function* read(context: Context, args: Args): Steps<RespReply> {
     fail("Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
   }
   // A retry must wait for entries after the id that `$` means now.
-  const [retry, items] = [[...args], [] as RespReply[]];
+  const retry = [...args];
+  const items = [] as RespReply[];
   for (let i = start; i < start + length; i++, yield) {
     if (context.call.isRetry && context.space.describe(args[i])?.type !== "stream") continue;
-    const [stream, word] = [context.find(args[i], "stream"), args[i + length]];
+    const stream = context.find(args[i], "stream");
+    const word = args[i + length];
     if (isWord(word, ">")) fail("RaftKV does not support consumer groups");
     const after = isWord(word, "$") ? counter(stream, LAST_ID) : parseId(word);
     retry[i + length] = formatId(after);
@@ -242,7 +247,8 @@ function* read(context: Context, args: Args): Steps<RespReply> {
 
 function setId(context: Context, [key, word, ...words]: Args): RespReply {
   const id = parseId(word);
-  let [added, maxDeleted] = [-1n, 0n];
+  let added = -1n;
+  let maxDeleted = 0n;
   parseOptions(words, {
     entriesadded: (count) => (added = int64(count)) < 0n && fail("entries_added must be positive"),
     maxdeletedid: (other) =>

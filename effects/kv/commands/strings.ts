@@ -45,7 +45,8 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
     (args) => {
       if (args.length === 2) return { command: plainSet(args[0], args[1]), reply: asStatus };
       const { expiry, ...conditions } = setOptions(args.slice(2), "set");
-      const [write, lifetime] = [{ ...plainSet(args[0], args[1]), ...conditions }, expiry?.()];
+      const write = { ...plainSet(args[0], args[1]), ...conditions };
+      const lifetime = expiry?.();
       return {
         command: lifetime === undefined ? write : { ...write, type: "SetLiving", cf, lifetime },
         reply: write.returnOld ? asOldValue : asStatus,
@@ -168,7 +169,9 @@ export function plainSet(key: Bytes, value: Bytes): SetCommand {
 }
 
 function getRange(context: Context, [key, first, last]: Args): RespReply {
-  const [start, end, value] = [int(first), int(last), context.string(key) ?? NO_BYTES];
+  const start = int(first);
+  const end = int(last);
+  const value = context.string(key) ?? NO_BYTES;
   // A view would keep the whole value in memory until the client has read the reply.
   return bulk(value.slice(...offsetsOf(value.length, start, end)));
 }
@@ -195,7 +198,9 @@ interface SetOptions {
 
 function setOptions(words: Args, name: "set" | "getex"): SetOptions {
   const options: SetOptions = { condition: "always", returnOld: false };
-  const [conditions, expiries, isSet] = [new Set<string>(), new Set<string>(), name === "set"];
+  const conditions = new Set<string>();
+  const expiries = new Set<string>();
+  const isSet = name === "set";
   const expireBy = (kind: string, expiry: () => Lifetime): void => {
     expiries.add(kind);
     options.expiry = expiry;

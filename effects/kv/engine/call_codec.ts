@@ -20,7 +20,14 @@ import { asLatin1, fromLatin1 } from "./words.ts";
 /** Raise this, behind a new cluster version, whenever the same request would produce a different state. */
 const ENGINE_VERSION = 1;
 
-const [MULTI, RETRY, WATCHED, LIMITS, TICKET, DISK_FULL, GUEST, ALLOWANCE] = [1, 2, 4, 8, 16, 32, 64, 128];
+const MULTI = 1;
+const RETRY = 2;
+const WATCHED = 4;
+const LIMITS = 8;
+const TICKET = 16;
+const DISK_FULL = 32;
+const GUEST = 64;
+const ALLOWANCE = 128;
 const TYPES = [
   ...["Line", "Error", "Integer", "Bulk", "Verbatim", "List", "Set", "Push", "Map", "Pairs", "Entries"] as const,
   ...["Versioned", "Blocked", "Nothing", "Nil", "NoList"] as const,

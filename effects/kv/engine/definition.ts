@@ -23,7 +23,14 @@ export function command(syntax: string, traits: string, summary: string, run: Ha
   const names = name.toLowerCase().split("|");
   const words = names.length + countRequired(args);
   return {
-    ...{ name: names[names.length - 1], since, complexity, flags, summary, run, group: "generic", arguments: args },
+    name: names[names.length - 1],
+    since,
+    complexity,
+    flags,
+    summary,
+    run,
+    group: "generic",
+    arguments: args,
     arity: syntax.includes("[") ? -words : words,
     keys: keyPositions(args, names.length),
     isWrite: flags.includes("write") || flags.includes("may_replicate"),

@@ -45,7 +45,8 @@ export class CommandEngine {
     }
     const environment: Environment = { space, now: space.time, registries: [space.registries], changes: [], logs: [] };
     const replies: RespReply[] = [];
-    let [used, poppedBytes] = [0, 0];
+    let used = 0;
+    let poppedBytes = 0;
     for (const call of calls) {
       if (call.ticket !== undefined && poppedBytes > MAX_POPPED_BYTES) {
         replies.push(TOO_MANY_POPS);
@@ -71,7 +72,9 @@ export class CommandEngine {
   }
 
   *read({ calls, maxBytes = Infinity, now = 0, lines }: Read): Steps<Replies> {
-    const [space, followUps, logs] = [this.#space, [], []];
+    const space = this.#space;
+    const followUps: Environment["followUps"] = [];
+    const logs: Environment["logs"] = [];
     const registries = [this.#local, space.registries];
     const environment: Environment = {
       space,

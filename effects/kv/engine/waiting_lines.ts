@@ -37,7 +37,8 @@ export class WaitingLines {
   }
 
   answer(space: KeySpace, { key, type, ticket, departed, skipsAhead }: LineQuery, now: number): LineAnswer {
-    const [name, found] = [nameOf(type, key), space.describe(key)];
+    const name = nameOf(type, key);
+    const found = space.describe(key);
     const size = found?.type === type ? new Tree(space.elements, found.root).size : 0;
     for (const other of departed) this.#remove(name, other);
     const line = this.#lines.get(name);

@@ -163,7 +163,8 @@ export function ldexp(x: number, exponent: number): number {
 /** Splits the magnitude of a finite `x` into `mantissa * 2^exponent`. */
 export function decompose(x: number): readonly [mantissa: bigint, exponent: number] {
   BITS.setFloat64(0, Math.abs(x));
-  const [biased, fraction] = [BITS.getUint16(0) >> 4, BigInt.asUintN(52, BITS.getBigUint64(0))];
+  const biased = BITS.getUint16(0) >> 4;
+  const fraction = BigInt.asUintN(52, BITS.getBigUint64(0));
   return biased === 0 ? [fraction, -1074] : [fraction | 1n << 52n, biased - 1075];
 }
 
@@ -191,7 +192,8 @@ function scaled(x: number, places: number): string {
   const [mantissa, exponent] = decompose(x);
   const factor = (sign: number): bigint =>
     10n ** BigInt(Math.max(0, sign * places)) << BigInt(Math.max(0, sign * exponent));
-  const [numerator, denominator] = [mantissa * factor(1), factor(-1)];
+  const numerator = mantissa * factor(1);
+  const denominator = factor(-1);
   const quotient = numerator / denominator;
   return `${2n * (numerator % denominator) + (quotient & 1n) > denominator ? quotient + 1n : quotient}`;
 }

@@ -6,7 +6,9 @@
 // ```
 import type { Untyped } from "./fengari_modules.ts";
 
-const [A_SHIFT, C_SHIFT, B_SHIFT] = [6, 14, 23];
+const A_SHIFT = 6;
+const C_SHIFT = 14;
+const B_SHIFT = 23;
 /** A signed operand is stored with this number added. */
 const SIGN_OFFSET = 2 ** 17 - 1;
 

@@ -35,7 +35,10 @@ interface Execution<State> {
   fatal?: { readonly error: unknown };
 }
 
-const [OK, YIELDED, ALL_RESULTS, COUNT_HOOK] = [0, 1, -1, 8];
+const OK = 0;
+const YIELDED = 1;
+const ALL_RESULTS = -1;
+const COUNT_HOOK = 8;
 const CALL_COST = 2;
 
 export class Interpreter<State> {
@@ -290,7 +293,8 @@ export class Interpreter<State> {
   }
 
   *#resumeCoroutine(thread: Untyped, args: readonly Value[]): Task<readonly Value[]> {
-    const [from, state] = [this.#caller, this.#statusOf(thread)];
+    const from = this.#caller;
+    const state = this.#statusOf(thread);
     if (state !== "suspended") return [false, `cannot resume ${state} coroutine`];
     meter.execute(50);
     if (!this.#fengari.api.lua_checkstack(thread, args.length + 8)) throw new LuaError("too many arguments to resume");
@@ -334,7 +338,8 @@ function* handled(handler: Value, error: Value): Task {
 /** Rewrites escapes that 5.3 reads differently, and turns syntax that only 5.3 has into a syntax error. */
 function toLua53Source(source: string): string {
   const token = /(?:--)?\[(=*)\[|--[^\r\n]*|["']|\/\/|<<|>>|::|[&|]|~(?!=)|\b_ENV\b/g;
-  let [result, copied] = ["", 0];
+  let result = "";
+  let copied = 0;
   for (let match; (match = token.exec(source)) !== null;) {
     const [text, level] = match;
     if (level !== undefined) {

@@ -16,7 +16,8 @@ const MAX_SHARED_WORDS = 16_384;
 
 /** Makes the compiler return packed functions. */
 export function patchCompiler({ lfunc, llex, lparser }: Untyped, toSlot: (value: Value) => Untyped): void {
-  const [nextToken, parse] = [llex.luaX_next, lparser.luaY_parser];
+  const nextToken = llex.luaX_next;
+  const parse = lparser.luaY_parser;
   let packer: Packer | undefined;
   llex.luaX_next = (lexer: Untyped) => {
     packer?.follow(lexer.fs);
@@ -200,7 +201,8 @@ class PackedList<A> {
 
   /** Writes the whole list to `words` from `at` on, and returns the position after it. */
   finish(items: readonly A[], words: Int32Array, at: number): number {
-    const [width, pageWords] = [this.#width, SWEEP_ITEMS * this.#width];
+    const width = this.#width;
+    const pageWords = SWEEP_ITEMS * this.#width;
     for (const [i, page] of this.#pages.entries()) {
       words.set(page.subarray(0, this.#length * width - i * pageWords), at + i * pageWords);
     }

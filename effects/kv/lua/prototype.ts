@@ -36,7 +36,8 @@ export const UPVALUE_NAME_SHIFT = 9;
 /** A slot takes three times the memory of a short string, so further values get a new one whenever they are used. */
 const MAX_SLOTS = 4_096;
 /** The longest function that is ever decoded at once, and how many instructions that decodes in the time of one read. */
-const [MAX_DECODED, DECODED_PER_READ] = [32_768, 4];
+const MAX_DECODED = 32_768;
+const DECODED_PER_READ = 4;
 /** Upper bounds on memory. A chunk includes its closure and its entry in the script cache. */
 const BYTES = { chunk: 4_096, function: 256, value: 48, slot: 160 };
 
@@ -176,7 +177,9 @@ class CodeView implements ProxyHandler<Prototype> {
   }
 
   get(prototype: Prototype, pc: string | symbol): Instruction {
-    const [{ words }, start, end] = [prototype, prototype.at + Header.Size, prototype.header(Header.Lines)];
+    const { words } = prototype;
+    const start = prototype.at + Header.Size;
+    const end = prototype.header(Header.Lines);
     if (end - start <= MAX_DECODED && ++this.#reads * DECODED_PER_READ > end - start) {
       this.#reads = 0;
       decoded.instructions = undefined;

@@ -23,7 +23,8 @@ import { Table, type Value } from "./table.ts";
 
 const MAX_DEPTH = 200;
 const VALUE_COST = 10;
-const [REPLY_BYTES, BULK_BYTES] = [96, 256];
+const REPLY_BYTES = 96;
+const BULK_BYTES = 256;
 
 /** The result of `redis.call`. */
 export function toValue(general: RespReply, protocol: Protocol): Value {

@@ -81,7 +81,8 @@ export class Table {
 
   /** The result of `#`. */
   get length(): number {
-    let [low, high] = [0, this.#array.length];
+    let low = 0;
+    let high = this.#array.length;
     if (high === 0 || this.#array[high - 1] !== undefined) {
       for (low = high++; this.get(high) !== undefined && high < 2 ** 31; high *= 2) low = high;
     }
@@ -167,10 +168,14 @@ export class Table {
     let total = countKey(key);
     for (let i = 0; i < this.#array.length; i++) if (this.#array[i] !== undefined) total += countKey(i + 1);
     for (const slot of this.#slots) if (slot.value !== undefined) total += countKey(slot.key);
-    let [size, inArray] = [0, 0];
+    let size = 0;
+    let inArray = 0;
     for (let log = 0, sum = 0; 1 << log >> 1 < total; log++) {
       sum += countByLog[log];
-      if (countByLog[log] > 0 && sum > 1 << log >> 1) [size, inArray] = [1 << log, sum];
+      if (countByLog[log] > 0 && sum > 1 << log >> 1) {
+        size = 1 << log;
+        inArray = sum;
+      }
     }
     this.#resize(size, total - inArray);
     this.set(key, value);

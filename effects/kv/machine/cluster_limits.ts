@@ -90,7 +90,8 @@ export function neededHeapOf(budget: number): number {
 }
 
 function limitsOf({ budgets, version, ...settings }: LimitSettings, isRead: boolean): ClusterLimits {
-  const [smallest, memory] = [Math.min(...Object.values(budgets)), settings["request-max-memory"]];
+  const smallest = Math.min(...Object.values(budgets));
+  const memory = settings["request-max-memory"];
   const thirds = isRead ? THIRDS.read : version === undefined ? THIRDS.writeBeforeVersion5 : THIRDS.write;
   return {
     ...version === undefined ? {} : { version },

@@ -222,7 +222,8 @@ function readCommand(reader: Reader): KvCommand {
     case "Copy": {
       const flags = reader.u8();
       if (flags > (MAY_EXIST | REMOVE)) throw reader.failure(`invalid copy flags ${flags}`);
-      const [replace, remove] = [(flags & MAY_EXIST) !== 0, (flags & REMOVE) !== 0];
+      const replace = (flags & MAY_EXIST) !== 0;
+      const remove = (flags & REMOVE) !== 0;
       return { type, cf, key: reader.bytes(), to: reader.bytes(), replace, remove };
     }
     case "SetBit": {
@@ -260,7 +261,8 @@ function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transacti
   const cf = "default";
   switch (type) {
     case "SetLiving": {
-      const [condition, lifetime] = [readCondition(reader), readLifetime(reader)];
+      const condition = readCondition(reader);
+      const lifetime = readLifetime(reader);
       return { type, cf, key: reader.bytes(), value: reader.remaining(), ...condition, lifetime };
     }
     case "Expire": {

@@ -53,7 +53,8 @@ function scaled(number: Decimal, scale: number): bigint {
 function rounded({ digits, scale }: Decimal): bigint {
   if (scale <= MAX_PLACES) return scaled({ digits, scale }, MAX_PLACES);
   const unit = 10n ** BigInt(scale - MAX_PLACES);
-  const [whole, rest] = [digits / unit, 2n * (digits % unit)];
+  const whole = digits / unit;
+  const rest = 2n * (digits % unit);
   const distance = (rest < 0n ? -rest : rest) - unit;
   const roundsUp = distance > 0n || distance === 0n && whole % 2n !== 0n; // Round half to even.
   return roundsUp ? whole + (digits < 0n ? -1n : 1n) : whole;

@@ -143,7 +143,8 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
 }
 
 function setBit(space: KeySpace, { cf, key, offset, on }: SetBit): DetailedCount | Failed {
-  const [at, bit] = [Math.floor(offset / 8), 0x80 >> offset % 8];
+  const at = Math.floor(offset / 8);
+  const bit = 0x80 >> offset % 8;
   if (at >= MAX_VALUE_LENGTH) return failed("TooLong");
   const value = grown(space, O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
   const wasOn = (value[at] & bit) !== 0;

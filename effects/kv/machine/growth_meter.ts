@@ -81,9 +81,11 @@ export class GrowthMeter implements Meter {
     }
     for (const size of this.#elements.sizesBelow(this.#discarded)) {
       if (this.#growth <= 0 && this.#footprint <= 0) break;
-      [this.#growth, this.#footprint] = [this.#growth - size, this.#footprint - footprintOf(size)];
+      this.#growth = this.#growth - size;
+      this.#footprint = this.#footprint - footprintOf(size);
     }
-    const [growth, footprint] = [this.#growth, this.#footprint];
+    const growth = this.#growth;
+    const footprint = this.#footprint;
     // A delete must pass even if it leaves its pages less well filled.
     const charged = growth > 0 && footprint > 0 ? Math.max(0, footprint - prepaidBytes) : Math.min(0, footprint);
     const limit = growthBytes + (growth <= MAX_SMALL_GROWTH ? smallGrowthBytes : 0);

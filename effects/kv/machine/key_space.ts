@@ -422,7 +422,8 @@ export class Registry {
       maxBytes = Math.min(maxBytes, Math.max(this.#bytes, MIN_REGISTRY_BYTES));
     }
     this.delete(name);
-    const [sequence, key] = [this.#pages.nextNumber(), name.slice()];
+    const sequence = this.#pages.nextNumber();
+    const key = name.slice();
     const entry = withUint48(sequence, value);
     this.#entries.put(key, entry);
     this.#order.put(withUint48(sequence), key);

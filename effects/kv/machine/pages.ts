@@ -208,7 +208,9 @@ export class Pages {
       this.reset();
       this.#dirty = dirty;
     });
-    [this.#dirty, this.#recent, this.#older] = [new Map(), new Map(), new Map()];
+    this.#dirty = new Map();
+    this.#recent = new Map();
+    this.#older = new Map();
   }
 
   get isDirty(): boolean {
@@ -275,7 +277,9 @@ export class Pages {
 
   #cache(id: number, page: Page): Page {
     if (this.#recentBytes > MAX_CACHE_BYTES) {
-      [this.#older, this.#recent, this.#recentBytes] = [this.#recent, new Map(), 0];
+      this.#older = this.#recent;
+      this.#recent = new Map();
+      this.#recentBytes = 0;
     }
     this.#recentBytes += page.payload + BYTES_PER_ITEM * (page.items.length + 1);
     this.#recent.set(id, page);

@@ -125,7 +125,8 @@ export class Tree {
     const levels: { items: (Pair | Child)[]; bytes: number }[] = [];
     const pageAt = (level: number): Page => pageOf(level === 0, levels[level].items);
     const close = (level: number): void => {
-      const [id, page] = [this.#pages.allocate(), pageAt(level)];
+      const id = this.#pages.allocate();
+      const page = pageAt(level);
       this.#pages.put(id, page);
       levels[level] = { items: [], bytes: 0 };
       add(level + 1, { key: page.items[0].key, id, count: page.count });
@@ -218,7 +219,8 @@ export class Tree {
       return page.items.length === 0 ? [] : [{ key, id, count: page.count }];
     }
     const half = page.items.length >> 1;
-    const [last, first] = [page.items[half - 1].key, page.items[half].key];
+    const last = page.items[half - 1].key;
+    const first = page.items[half].key;
     const separator = page.isLeaf ? first.slice(0, commonPrefix(last, first) + 1) : first;
     return [
       ...this.#store(id, partOf(page, 0, half), key),
@@ -229,10 +231,12 @@ export class Tree {
   #removeBelow(id: number, from: number, to: number): void {
     const page = this.#pages.get(id);
     if (page.isLeaf) return this.#pages.put(id, spliced(page, from, to - from));
-    const [kept, covered]: Child[][] = [[], []];
+    const kept: Child[] = [];
+    const covered: Child[] = [];
     let offset = 0;
     for (const child of page.items) {
-      const [start, end] = [Math.max(0, from - offset), Math.min(child.count, to - offset)];
+      const start = Math.max(0, from - offset);
+      const end = Math.min(child.count, to - offset);
       offset += child.count;
       if (start >= end) kept.push(child);
       else if (end - start === child.count && child.count > 1) covered.push(child);

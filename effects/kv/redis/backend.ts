@@ -258,7 +258,8 @@ export class Fallback {
     while (access.clock.now() <= deadline) {
       const copy = new LocalCopy(access);
       const { space } = copy;
-      const [writes, logs]: [SingleCommand[], ScriptLog[]] = [[], []];
+      const writes: SingleCommand[] = [];
+      const logs: ScriptLog[] = [];
       const prefetch = (keys: readonly Bytes[]): Promise<void> => copy.fetch(keys);
       const reply = yield* runCall({
         space,

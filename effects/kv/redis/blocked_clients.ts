@@ -470,7 +470,8 @@ function inverseOf(
   reply: RespReply,
   deadline: number,
 ): readonly (readonly Bytes[])[] {
-  const [name, words] = [fullName.replace(/^b/, ""), wordsIn(reply)];
+  const name = fullName.replace(/^b/, "");
+  const words = wordsIn(reply);
   if (words.length === 0) return [];
   const script = (keys: readonly Bytes[], count: number, add: string, args: readonly Bytes[]): readonly Bytes[] => [
     ...["eval", PUT_BACK, `${keys.length}`].map(fromLatin1),

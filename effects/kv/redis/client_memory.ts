@@ -11,7 +11,8 @@ export interface Receiver {
 export const [SMALL_REQUEST_BYTES, SMALL_REPLY_BYTES] = [8_192, 65_536];
 
 /** How long an incomplete request, and an unread reply, may hold memory that other clients wait for. */
-const [REQUEST_STALL_MS, REPLY_STALL_MS] = [5_000, 500];
+const REQUEST_STALL_MS = 5_000;
+const REPLY_STALL_MS = 500;
 
 /** Drops the connections that hold memory for a whole interval while others wait for it. */
 class StallCheck {

@@ -290,7 +290,8 @@ const MAX_RETRIES = 20;
 /** Each query in flight may return `maxUnwrittenBytes`. */
 const MAX_QUERIES = 4;
 /** Bounds on the writes in flight whose replies may be large. The bound adapts to the size of recent replies. */
-const [MIN_WINDOW, MAX_WINDOW] = [4, 256];
+const MIN_WINDOW = 4;
+const MAX_WINDOW = 256;
 
 export class Pipeline {
   readonly #server: ServerContext;
@@ -394,7 +395,8 @@ export class Pipeline {
     if (this.#puts === undefined) return;
     const { actions, slots } = this.#puts;
     const command = actions.length === 1 ? actions[0].command : kvMerging.merge(actions.map(({ command }) => command));
-    [this.#puts, this.#putBytes] = [undefined, 0];
+    this.#puts = undefined;
+    this.#putBytes = 0;
     void this.#write(slots, () => this.#server.backend.write({ command, reply: () => OK }), false);
   }
 
@@ -407,7 +409,8 @@ export class Pipeline {
     const { actions, slots } = group;
     const finish = (replies: readonly RespReply[]): void => {
       const bytes = replies.reduce((sum, reply) => sum + sizeOfReply(reply), 0);
-      const [isLarge, isNext] = [bytes > SMALL_REPLY_BYTES, this.#replies.isNext(slots[0])];
+      const isLarge = bytes > SMALL_REPLY_BYTES;
+      const isNext = this.#replies.isNext(slots[0]);
       if (isLarge && isNext && reserved === 0 && !unread.accepts(bytes)) {
         this.#maxQueries = 1;
         return unread.reserve(bytes, () => this.#read(group, bytes));

@@ -237,7 +237,9 @@ class NodeSocket implements AcceptedSocket {
 
   /** `stream` carries the plain text, and pausing `input` stops it. Without TLS, both are `tcp`. */
   constructor(tcp: NetSocket, stream: NetSocket, input: NetSocket) {
-    [this.#tcp, this.#stream, this.#input] = [tcp, stream, input];
+    this.#tcp = tcp;
+    this.#stream = stream;
+    this.#input = input;
     this.remoteAddr = { hostname: tcp.remoteAddress ?? "unknown", port: tcp.remotePort ?? 0 };
     stream.on("data", (chunk: Bytes) => this.received(chunk) || input.pause());
     for (const socket of new Set([tcp, stream])) {

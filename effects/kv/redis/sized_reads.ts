@@ -8,7 +8,8 @@ import type { Bytes } from "../../../core/entry.ts";
 
 /** The total size of one read for each connection. A connection holds at most two. */
 const TOTAL_READ_BYTES = 4 * 2 ** 20;
-const [MIN_READ_BYTES, MAX_READ_BYTES] = [4_096, 65_536];
+const MIN_READ_BYTES = 4_096;
+const MAX_READ_BYTES = 65_536;
 
 export interface Reader {
   /** Gets the bytes of one read, and returns whether to continue reading. */

@@ -287,7 +287,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         metrics,
         node,
         origins: settings.cors,
-        ...{ token, readToken, adminToken, tls },
+        token,
+        readToken,
+        adminToken,
+        tls,
         tracer,
       };
       const resources = {

@@ -89,7 +89,8 @@ export class StagedMachine implements MachineVersions {
   }
 
   async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
-    const [first, last] = [this.#linkOf(from), this.#linkOf(to)];
+    const first = this.#linkOf(from);
+    const last = this.#linkOf(to);
     this.beforeCommand();
     // The founder of a new cluster may have had fewer old versions than this program.
     const start = this.stage.link === first ? this.stage : this.#newStage(first);

@@ -94,7 +94,8 @@ export function matches(expected: Captured, value: unknown): boolean {
   const pending = [expected, value];
   const partners = new Map<Composite, object>();
   while (pending.length > 0) {
-    const [live, known] = [pending.pop(), pending.pop()];
+    const live = pending.pop();
+    const known = pending.pop();
     if (!(known instanceof Composite)) {
       if (known === live || Object.is(known, live)) continue;
       return false;

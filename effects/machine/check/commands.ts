@@ -15,7 +15,8 @@ export function decodedAt({ history, machine }: Given, position: number): Either
 
 /** The command as `apply` gets it. */
 export function preparedAt(given: Given, position: number): Either<string, unknown> {
-  const [decoded, { prepare }] = [decodedAt(given, position), given];
+  const decoded = decodedAt(given, position);
+  const { prepare } = given;
   return E.isLeft(decoded) || prepare === undefined
     ? decoded
     : E.tryCatch(() => prepare(decoded.right, position), String);

@@ -130,7 +130,8 @@ export class Copy {
   #hiddenDifference({ seen, snapshot }: Checkpoint): Difference | null {
     const own = this.replica.save();
     if (equalBytes(own, snapshot)) return null;
-    const [again, actual] = [this.#encodedAgain(snapshot), this.#encodedAgain(own)];
+    const again = this.#encodedAgain(snapshot);
+    const actual = this.#encodedAgain(own);
     if (equalBytes(again, snapshot)) {
       // Equal collections with different layouts may write their items in different orders.
       const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;

@@ -81,7 +81,8 @@ class Releases {
     this.comparedBytes += start?.data.length ?? 0;
     const started = E.tryCatch(() => new Copy(this.#previous, REFERENCE_SETTING), (error) => error);
     if (E.isLeft(started)) return { mismatch: null, end: { position: 0, error: started.left } };
-    const [old, next] = [started.right, new Copy(this.#next, REFERENCE_SETTING)];
+    const old = started.right;
+    const next = new Copy(this.#next, REFERENCE_SETTING);
     let mismatch: Mismatch | null = null;
     let matched = 0;
     const endAt = (position: number, error: unknown): ReturnType<Releases["run"]> => {
@@ -162,7 +163,8 @@ class Releases {
 
   /** A node stops unless it reproduces the previous release's mark, both by a replay and from that release's snapshot. */
   #findMissedMark(oldSnapshot: Bytes, copies: readonly Copy[]): Difference | null {
-    const [oldCodec, codec] = [this.#previous.machine.stateCodec, this.#next.machine.stateCodec];
+    const oldCodec = this.#previous.machine.stateCodec;
+    const codec = this.#next.machine.stateCodec;
     // A release that adds or removes the codec cannot check the old marks.
     if ((oldCodec === undefined) !== (codec === undefined)) return null;
     const kind = codec === undefined ? "full" : "decoded";

@@ -58,7 +58,11 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
   const replies = new Map<number, Capture>();
   const checkpoints = new Map<number, Checkpoint>();
   const shapes = new Shapes();
-  let [stateCost, shapeCost, replyCost, maxStateCost, matched] = [0, 0, 0, 0, 0];
+  let stateCost = 0;
+  let shapeCost = 0;
+  let replyCost = 0;
+  let maxStateCost = 0;
+  let matched = 0;
   const traceTo = (end: number, stop: Mismatch | null): Trace => ({
     replies,
     checkpoints,
@@ -210,7 +214,8 @@ export function runDecodes(subject: Subject, { checkpoints }: Trace): Mismatch |
   const [first, ...later] = checkpoints.values();
   if (first === undefined) return null;
   const what = compare(() => {
-    const [copy, other] = [new Copy(subject, REFERENCE_SETTING), new Copy(subject, REFERENCE_SETTING)];
+    const copy = new Copy(subject, REFERENCE_SETTING);
+    const other = new Copy(subject, REFERENCE_SETTING);
     copy.restore(first.snapshot);
     other.restore((later.at(-1) ?? first).snapshot);
     return copy.differenceFrom(first);

@@ -271,7 +271,8 @@ class Walk {
   }
 
   #hashObject(fields: Fields, budget: number, depth: number): number {
-    const [all, count] = [this.#keysOf(fields), maxItems(budget)];
+    const all = this.#keysOf(fields);
+    const count = maxItems(budget);
     const keys = all.length <= count
       ? all
       : this.#pick(fields, count, () => all, (key) => hashChars(key, 0, 1), (key) => fields[key] !== undefined);

@@ -135,7 +135,8 @@ class Unpacker {
   #bufferOf(content: unknown): ArrayBufferLike {
     if (typeof content === "string") return new Uint8Array(fromBase64(content)).buffer;
     if (!isCount(content) || this.#takenPieces + content > this.#pieces.length) throw invalid("a buffer lacks bytes");
-    const [start, end] = [this.#takenPieces, this.#takenPieces += content];
+    const start = this.#takenPieces;
+    const end = this.#takenPieces += content;
     const bytes = new Uint8Array(concatBytes(this.#pieces.slice(start, end)));
     this.#pieces.fill(new Uint8Array(), start, end);
     return bytes.buffer;

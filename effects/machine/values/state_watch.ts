@@ -33,7 +33,9 @@ export class StateWatch {
       const { done, value } = nextOf(this.#search);
       if (!done) continue;
       const isNew = !this.#hasFound;
-      [this.#search, this.#pauseMs, this.#hasFound] = [null, PAUSE_MS, value !== null];
+      this.#search = null;
+      this.#pauseMs = PAUSE_MS;
+      this.#hasFound = value !== null;
       return isNew ? value : null;
     }
     return null;

@@ -89,7 +89,8 @@ function reportFacts(state: State): State {
 /** What has changed about the node's peers since its last reports. */
 function peerReports(state: State, { configuration, election, id, options: { promiseMs = 0 } }: Node): PeerStatus[] {
   return state.hosts.filter((host) => host.id !== id && configuration.members.includes(host.id)).flatMap(({ node }) => {
-    const [priority, { stalled }] = [claimedPriority(node), node.election.status];
+    const priority = claimedPriority(node);
+    const { stalled } = node.election.status;
     const healthy = isUp(state, node.id) && !isBlocked(state.blocked, node.id, id) && isFit(node) && !stalled;
     const known = election.peers.find(({ peer }) => peer === node.id);
     if (known?.healthy === healthy && known.priority === priority) return [];

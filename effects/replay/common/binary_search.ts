@@ -2,7 +2,8 @@
 
 /** Counts the values that are at most `limit`. `at` returns the value at an index. */
 export function countUpTo(length: number, at: (index: number) => number, limit: number): number {
-  let [low, high] = [0, length];
+  let low = 0;
+  let high = length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (at(middle) <= limit) low = middle + 1;

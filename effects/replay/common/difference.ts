@@ -90,7 +90,8 @@ export function plain(value: unknown): unknown {
 function compare(path: string, a: unknown, b: unknown, list: Difference[]): void {
   if (a === b || Object.is(a, b)) return;
   if (a instanceof Log && b instanceof Log) return compareLogs(path, a, b, list);
-  const [left, right] = [unwrapOuter(a), unwrapOuter(b)];
+  const left = unwrapOuter(a);
+  const right = unwrapOuter(b);
   if (Object.is(left, right)) return;
   if (Array.isArray(left) && Array.isArray(right)) {
     const length = Math.max(left.length, right.length);
@@ -114,7 +115,8 @@ function compareLogs(path: string, a: Log, b: Log, list: Difference[]): void {
   compare(`${path}.snapshot`, a.snapshot, b.snapshot, list);
   const last = Math.max(a.last.index, b.last.index);
   for (let index = Math.min(a.first, b.first); index <= last; index++) {
-    const [left, right] = [entryAtIndex(a, index), entryAtIndex(b, index)];
+    const left = entryAtIndex(a, index);
+    const right = entryAtIndex(b, index);
     if (left !== right) compare(`${path}.${index}`, left, right, list);
   }
 }

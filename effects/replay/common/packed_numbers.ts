@@ -76,11 +76,15 @@ export class PackedNumbers {
 
   #growBlocks(): void {
     const capacity = 2 * this.#blocks;
-    const [bases, numbers, places] = [new Float64Array(capacity), new Uint32Array(capacity), new Uint32Array(capacity)];
+    const bases = new Float64Array(capacity);
+    const numbers = new Uint32Array(capacity);
+    const places = new Uint32Array(capacity);
     bases.set(this.#bases);
     numbers.set(this.#chunkNumbers);
     places.set(this.#places);
-    [this.#bases, this.#chunkNumbers, this.#places] = [bases, numbers, places];
+    this.#bases = bases;
+    this.#chunkNumbers = numbers;
+    this.#places = places;
   }
 
   /** Returns an offset in the current chunk. */

@@ -47,10 +47,12 @@ export type DifferentStep = Exclude<FirstDifference, { readonly what: "start" | 
 export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): FirstDifference | null {
   const starts = differencesOf(a.node, b.node, "node");
   if (starts.length > 0) return { what: "start", differences: starts };
-  const [left, right] = [stepsOf(a, reducer), stepsOf(b, reducer)];
+  const left = stepsOf(a, reducer);
+  const right = stepsOf(b, reducer);
   const comparison = new StepComparer(a, commonPayloadMode(a, b));
   for (let number = a.before + 1;; number++) {
-    const [one, other] = [left.next(), right.next()];
+    const one = left.next();
+    const other = right.next();
     if (one.done === true && other.done === true) return null;
     if (one.done === true) return { what: "length", step: number, longer: "second" };
     if (other.done === true) return { what: "length", step: number, longer: "first" };

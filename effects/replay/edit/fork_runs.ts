@@ -28,7 +28,8 @@ export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generat
     // A restart has the time of the step after it.
     const timed = message === null ? fork.steps.at(i + 1)?.recorded ?? null : recorded;
     if (timed !== null) at = timeline.step(timed).at ?? at;
-    const [line, previous] = [i < firstChange ? recorded ?? Infinity : Infinity, latest.get(node)];
+    const line = i < firstChange ? recorded ?? Infinity : Infinity;
+    const previous = latest.get(node);
     latest.set(node, after);
     if (message === null) {
       yield { type: "restart", line, at, state: after };

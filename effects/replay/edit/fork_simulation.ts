@@ -215,9 +215,11 @@ export class ForkSimulation {
 
   /** Repeats the restart or jump before a recorded step, if there is one. */
   #repeatState({ node, number }: TimelineStep): void {
-    const [origin, machine] = [this.#origins.get(number), this.#machines.get(node)];
+    const origin = this.#origins.get(number);
+    const machine = this.#machines.get(node);
     if (origin === undefined || machine === undefined) return;
-    const [{ recovery }, recorded] = [origin, this.#timeline.before(number)];
+    const { recovery } = origin;
+    const recorded = this.#timeline.before(number);
     const hasDiverged = this.#diverged.has(node);
     if (recovery === undefined) {
       if (!hasDiverged) machine.begin(recorded);

@@ -210,7 +210,9 @@ export class ForkedNode {
     if (O.isSome(persist.snapshot)) {
       // The snapshot replaces the work that is still waiting.
       const snapshot = persist.snapshot.value;
-      [this.#changes, this.handed, this.restored] = [[], snapshot.index, null];
+      this.#changes = [];
+      this.handed = snapshot.index;
+      this.restored = null;
       this.#addSnapshot(snapshot);
       this.#configure(snapshot.index, snapshot.configuration);
     }

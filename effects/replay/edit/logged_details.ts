@@ -127,7 +127,8 @@ function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedC
   const commands = new Map<string, AppliedCommand[]>();
   for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native?.hasStatements)) {
     // A host may apply entries when it starts, before the first step in its file.
-    const [latest, early] = [new Map<string, number>(), new Map<string, AppliedCommand[]>()];
+    const latest = new Map<string, number>();
+    const early = new Map<string, AppliedCommand[]>();
     for (const { events } of groups) {
       for (const { happened, line: number } of events) {
         const { file, line } = locate(number);

@@ -58,7 +58,8 @@ export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.le
   const latest = new Map<NodeId, TimelineRun>();
   for (let line = 1; line <= last; line++) {
     const { at, message, node, outbox } = timeline.step(line);
-    const [before, run] = [timeline.before(line), runs.get(line)];
+    const before = timeline.before(line);
+    const run = runs.get(line);
     if (run !== undefined || jumps.has(line)) {
       const type = run === undefined ? "jump" : kindOfRun(latest.get(node), run);
       yield { type, line: line - 0.5, at, state: before, run };

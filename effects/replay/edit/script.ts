@@ -87,7 +87,8 @@ export function scriptOfEvents(events: () => Iterable<RunEvent>): Script | Order
       hosts.stepped(event);
       lines.push({ type: "told", node, message });
     } else if ("state" in event) {
-      const [{ state }, origin] = [event, hosts.stated(event)];
+      const { state } = event;
+      const origin = hosts.stated(event);
       if (origin === null) nodes.set(state.id, state);
       else lines.push({ type: "started", node: state.id, state, originInTimeline: origin });
     }

@@ -308,7 +308,8 @@ export function* simplerScripts(script: Script): Generator<Script> {
   const ranks = new Map(terms.map((term, i) => [term, i]));
   if (terms.some((term, i) => term !== i)) yield mapTerms(script, (term) => ranks.get(term) ?? term);
   for (let i = terms.length - 1; i > 0; i--) {
-    const [lower, term] = [terms[i - 1], terms[i]];
+    const lower = terms[i - 1];
+    const term = terms[i];
     if (term > lower + 1) yield mapTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
   }
   yield mapLines(script, (message) => withEmptyPayloads(message));

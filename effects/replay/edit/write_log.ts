@@ -59,7 +59,8 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
     const own = ticks.get(node);
     if (own === undefined) return;
     ticks.delete(node);
-    const [event, last] = [own[0], own[own.length - 1]];
+    const event = own[0];
+    const last = own[own.length - 1];
     const message = Object.assign({}, Message.encode(event.message), own.length > 1 && { count: own.length });
     yield { text: JSON.stringify({ node, at: timeOf(last) ?? undefined, message }), event, last };
   }
@@ -98,7 +99,8 @@ function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<Writte
 
 /** Whether a tick has the same result with the random number of the ticks before it, and misleads no hint. */
 function continuesTicks(ticks: readonly StepEvent[], { before, message, outbox }: StepEvent): boolean {
-  const [first, latest] = [ticks.at(0), ticks.at(-1)];
+  const first = ticks.at(0);
+  const latest = ticks.at(-1);
   if (first?.message.type !== "Tick" || message.type !== "Tick" || ticks.length === MAX_TICKS) return false;
   if (first.message.random === message.random) return true;
   const hasTimedOut = latest?.outbox.some(({ type }) => type !== "Send");

@@ -115,7 +115,8 @@ export class DetailedReplay {
   }
 
   #wrongKeyframe(difference: ReplayDifference, state: Node | null): WrongStep {
-    const [keyframe, last] = [this.#keyframe, this.#last];
+    const keyframe = this.#keyframe;
+    const last = this.#last;
     const actual = last?.number === difference.step ? last.after : state;
     const isKnown = keyframe !== null && keyframe.complete && actual !== null;
     const differences = isKnown ? differencesOf(keyframe.node(), actual, "node") : [];

@@ -165,7 +165,8 @@ export function compareMessages(
   const normalized = (recorded: RecordedMessage): unknown =>
     normalize({ ...recorded, entries: recorded.entries?.map((entry) => toEntry(entry, cache)) });
   for (let i = 0; i < Math.max(expected.length, messages.length); i++) {
-    const [recorded, ours] = [expected.at(i), i < messages.length ? normalize(messages[i]) : "nothing"];
+    const recorded = expected.at(i);
+    const ours = i < messages.length ? normalize(messages[i]) : "nothing";
     if (recorded === undefined) found.add(`${field}[${i}]`, "nothing", ours);
     else if (!isEqual(normalized(recorded), ours)) {
       found.add(`${field}[${i}]`, recorded, ours, isEqual(normalized(withoutForeignFields(recorded)), ours));

@@ -12,7 +12,8 @@ export interface TimeRange {
 /** The time range from the first step to the last; null if no times are recorded. */
 export function timeRangeOf(timeline: Timeline): TimeRange | null {
   if (timeline.length === 0) return null;
-  const [from, to] = [timeline.step(1).at, timeline.step(timeline.length).at];
+  const from = timeline.step(1).at;
+  const to = timeline.step(timeline.length).at;
   return from === null || to === null ? null : { from, to };
 }
 
@@ -58,6 +59,7 @@ export function formatStartTime(timeline: Timeline): string {
 /** Formats the distance between two steps: `12 steps, 0.310 s`. */
 export function formatStepDistance(timeline: Timeline, from: number, to: number): string {
   const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
-  const [a, b] = [timeline.step(from).at, timeline.step(to).at];
+  const a = timeline.step(from).at;
+  const b = timeline.step(to).at;
   return a === null || b === null || a === b ? steps : `${steps}, ${((b - a) / 1000).toFixed(3)} s`;
 }

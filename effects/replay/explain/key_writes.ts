@@ -133,10 +133,14 @@ function keyMatcher(
   return (data) => {
     const command = decodeKvEntry(data);
     if (command === null) return inWords(fullText?.(data) ?? (mayName(data) ? printableText(data) : null));
-    let [reading, key] = [Infinity, ""];
+    let reading = Infinity;
+    let key = "";
     const part = partAffectingKey(command, (one) => {
       const found = readingOf(one);
-      if (found >= 0 && found < reading) [reading, key] = [found, quoted(one)];
+      if (found >= 0 && found < reading) {
+        reading = found;
+        key = quoted(one);
+      }
       return found >= 0;
     });
     if (part === null) return inWords(fullText?.(data) ?? null);

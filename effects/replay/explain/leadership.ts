@@ -64,11 +64,13 @@ function narrateLeaderlessTerms(
   terms: readonly number[],
   narrator: Narrator,
 ): void {
-  const [first, last] = [terms[0], terms[terms.length - 1]];
+  const first = terms[0];
+  const last = terms[terms.length - 1];
   const { isComplete } = leadersOf(timeline);
   const failed = campaignsOf(timeline).filter(({ term }) => terms.includes(term));
   const steps = failed.map(({ step }) => step);
-  const [from, to] = [Math.min(...steps), Math.max(...steps)];
+  const from = Math.min(...steps);
+  const to = Math.max(...steps);
   narrator.say(0, `Terms ${first} to ${last}`);
   narrator.say(
     1,
@@ -122,7 +124,8 @@ function summarize(
   timeline: Timeline,
   narrator: Narrator,
 ): void {
-  const [{ inferred, isComplete, leaderships }, campaigns] = [leadersOf(timeline), campaignsOf(timeline)];
+  const { inferred, isComplete, leaderships } = leadersOf(timeline);
+  const campaigns = campaignsOf(timeline);
   const unrecorded = inferred.filter(({ step }) => step !== null).length;
   // A host that steps an old state may make its node win the same election twice.
   const won = leaderships.filter(({ from }) => from !== null).map(({ node, run, term }) =>
@@ -323,7 +326,8 @@ function narrateVotes(
   }
   narrateUnreachedVoters(timeline, { answers, step }, narrator);
   for (const { granted, heard, request: { fate, ignored, received: asked, to: voter }, response, why } of answers) {
-    const [isResponseLost, responseIgnored] = [neverArrived(response), response?.ignored];
+    const isResponseLost = neverArrived(response);
+    const responseIgnored = response?.ignored;
     if (ignored !== undefined) {
       const { step } = ignored;
       narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${whyIgnored(ignored)}.`, [step]);

@@ -96,7 +96,8 @@ export class LogNotes {
 
   /** Reads the lines of one file, in order. */
   async read(lines: AsyncIterable<readonly string[]>, file?: string): Promise<void> {
-    let [node, last]: [NodeId | null, number | null] = [null, null];
+    let node: NodeId | null = null;
+    let last: number | null = null;
     let dying: string | null = null;
     let hasEvent = false;
     for await (const some of lines) {
@@ -270,7 +271,8 @@ export function parseLogLine(text: string): LogLine {
   if (ready !== undefined) return { ready: Number(ready) };
   const [, prefix, paddedLevel, rest] = TEXT_LINE_PATTERN.exec(line) ?? UNDATED_LINE_PATTERN.exec(line) ?? [];
   if (prefix === undefined) return null;
-  const [time, level] = [PREFIX_TIME_PATTERN.exec(prefix)?.[0], paddedLevel.trim()];
+  const time = PREFIX_TIME_PATTERN.exec(prefix)?.[0];
+  const level = paddedLevel.trim();
   const end = rest.search(/ [\w.]+=(?:"|\S)/);
   const fields: Record<string, unknown> = {};
   for (const [, name, value] of end < 0 ? [] : rest.slice(end).matchAll(FIELD_PATTERN)) {

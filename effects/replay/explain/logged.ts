@@ -196,7 +196,8 @@ export function explainLoggedEntry(
   for (const event of events) {
     const message = peerMessageOf(event);
     if (message === null) continue;
-    const [{ from, term, to }, { line }] = [message, event];
+    const { from, term, to } = message;
+    const { line } = event;
     const carried = message.type === "Append"
       ? [message.prev, ...message.entries].find(({ index }) => index === entry.index)
       : undefined;

@@ -46,7 +46,8 @@ export function explainStep(timeline: Timeline, number: number, given: DescribeO
   const options = decodeOrThrow(given, DESCRIBE_OPTIONS);
   const narrator = new Narrator();
   const step = timeline.step(number);
-  const [before, after] = [timeline.before(number), timeline.after(number)];
+  const before = timeline.before(number);
+  const after = timeline.after(number);
   narrator.say(0, describeStep(timeline, number), [number]);
   narrateSender(timeline, step, narrator);
   narrateProposalOrigin(timeline, number, narrator, options);

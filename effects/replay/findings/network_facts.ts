@@ -264,7 +264,8 @@ function linksOf(
   const links = new Map<number, { from: NodeId; to: NodeId; sent: number[]; received: number[]; heard: number[] }>();
   const positions = new Map(nodes.map((id, i) => [id, i]));
   for (let i = 0; i < sent.length; i++) {
-    const [from, receiver] = [node[sent[i] - 1], positions.get(to[i])];
+    const from = node[sent[i] - 1];
+    const receiver = positions.get(to[i]);
     if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
     const way = from * nodes.length + receiver;
     let link = links.get(way);
@@ -274,7 +275,8 @@ function linksOf(
     // A heartbeat response makes the reducer repeat an `Append`, which the node does not send while it is in flight.
     if (waits[i] === 1 || (Number.isNaN(arrival) && typeAt(timeline, sent[i]) === "HeartbeatResponse")) continue;
     // Nodes merge the messages of one turn, so a message that is missing beside one that arrived was not lost.
-    const [sentAt, last] = [at[sent[i] - 1], link.sent.length - 1];
+    const sentAt = at[sent[i] - 1];
+    const last = link.sent.length - 1;
     const isSameTurn = link.sent[last] === sentAt;
     if (isSameTurn && Number.isNaN(link.received[last])) link.received[last] = arrival;
     else if (!isSameTurn || !Number.isNaN(arrival)) {

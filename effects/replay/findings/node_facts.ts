@@ -27,7 +27,8 @@ export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
   const { leaderAt, span, timeline, uptimes } = cluster;
   for (const [node, runs] of uptimes) {
     for (const [i, uptime] of runs.entries()) {
-      const [{ from, run, stalls, to }, next] = [uptime, runs.at(i + 1)];
+      const { from, run, stalls, to } = uptime;
+      const next = runs.at(i + 1);
       for (const stall of [...stalls, ...lateTicks(timeline, uptime)]) {
         if (overlaps(stall, span) && stall.from >= firstTermAt(timeline, run)) {
           yield fact({ type: "StoodStill", node, leader: leaderAt(stall.from) === node }, stall);
@@ -186,7 +187,8 @@ export function* slowSyncs(
     // A write first waits for the fsync before it.
     const sync = { from: Math.max(at[write], lastDurable[node[i]]), to: at[i] };
     lastDurable[node[i]] = at[i];
-    const [id, slowestMs] = [nodes[node[i]], lengthOf(sync)];
+    const id = nodes[node[i]];
+    const slowestMs = lengthOf(sync);
     if (slowestMs < minMs || !overlaps(sync, span)) continue;
     if (slowestMs - coveredMs(sync, stalls[node[i]]) < minMs) continue;
     yield fact({ type: "SlowDisk", node: id, leader: leaderAt(sync.from) === id, slowestMs }, sync);
@@ -229,7 +231,8 @@ export function* slowApplies({ span, steps, timeline, uptimes }: RecordedCluster
       // The steps since the last `Applied` after which the log had unapplied entries.
       let waiting: number[] = [];
       for (const step of stepsWhere(timeline, run)) {
-        const [to, isApplied] = [timeAt(timeline, step), typeAt(timeline, step) === "Applied"];
+        const to = timeAt(timeline, step);
+        const isApplied = typeAt(timeline, step) === "Applied";
         if (isApplied || step === run.last) {
           // Only long waits are replayed to find their start, which keeps this cheap.
           const early = waiting.filter((one) => to - timeAt(timeline, one) >= THRESHOLDS.totalDelayMs);
@@ -276,7 +279,8 @@ export function invalidInputs({ timeline, timeoutMs }: RecordedCluster): Iterabl
     const run = type === "Fault" ? runAt(timeline, number) : null;
     if (run?.last === number && run.why !== undefined) continue;
     const what = `${describeObjection(reason)} (${describeMessage(message)})`;
-    const [key, at] = [`${node} ${type} ${reason.type}`, timeAt(timeline, number)];
+    const key = `${node} ${type} ${reason.type}`;
+    const at = timeAt(timeline, number);
     const cause = { type: "Refused", node, what, stopped: type === "Fault" } as const;
     // This fact replaces that of the crash which the fault causes, so it lasts until the restart.
     const restart = run?.end === "cut" && timeAt(timeline, run.last) - at < timeoutMs

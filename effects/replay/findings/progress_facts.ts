@@ -22,7 +22,10 @@ export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster)
 export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<TimedCause> {
   const { columns: { at, commit, node, term }, nodes } = timeline;
   let probe: { readonly from: number; readonly node: number; index: number } | null = null;
-  let [committed, committedAt, commitGapMs, leaderTerm] = [0, NaN, NaN, 0];
+  let committed = 0;
+  let committedAt = NaN;
+  let commitGapMs = NaN;
+  let leaderTerm = 0;
   /** When a leader last heard a follower while it had no write to commit. */
   let idleAt = -Infinity;
   for (let i = 0; i < at.length && at[i] <= span.to; i++) {

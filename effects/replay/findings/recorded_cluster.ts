@@ -77,7 +77,10 @@ function evidenceIn(timeline: Timeline): TimelineEvidence {
   if (timeline.evidence !== undefined) return timeline.evidence;
   const { length } = timeline;
   const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(length));
-  const [sent, to, received, waits]: readonly number[][] = [[], [], [], []];
+  const sent: number[] = [];
+  const to: number[] = [];
+  const received: number[] = [];
+  const waits: number[] = [];
   for (let number = 1; number <= length; number++) {
     const { deliveries, message, node, outbox } = timeline.step(number);
     const after = timeline.after(number);

@@ -216,7 +216,8 @@ function numbered(parts: readonly RunPart[], stepsOldStates: boolean): readonly 
   let steps = 0;
   return parts.map((part) => {
     if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) {
-      [run, steps] = [run + 1, part.isRepeated ? 1 : 0];
+      run = run + 1;
+      steps = part.isRepeated ? 1 : 0;
     } else if (!part.isKnown) steps++; // at least one step is missing, which makes a gap in the recording
     const before = steps;
     steps += part.inputs.length;

@@ -130,7 +130,8 @@ export async function logNamesIn(folder: string, depth: number): Promise<LogName
     const path = `${folder}/${entry.name}`;
     if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) {
       const { files, links } = await logNamesIn(path, depth - 1);
-      [found.files, found.links] = [found.files.concat(files), found.links.concat(links)];
+      found.files = found.files.concat(files);
+      found.links = found.links.concat(links);
     } else if (LOG_NAME_PATTERN.test(entry.name)) {
       if (entry.isFile() && !await isBinary(path)) found.files.push(path);
       if (entry.isSymbolicLink()) found.links.push(path);

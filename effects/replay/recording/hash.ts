@@ -110,7 +110,8 @@ export class Hasher {
   }
 
   #shortRun(bytes: Bytes, end: number): void {
-    let [a, b] = [this.#a, this.#b];
+    let a = this.#a;
+    let b = this.#b;
     for (let at = 0; at < end; at += 4) {
       const word = bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24);
       a ^= Math.imul(word, 0xcc9e2d51);
@@ -123,7 +124,8 @@ export class Hasher {
   }
 
   #longRun(words: DataView, end: number): void {
-    let [a, b] = [this.#a, this.#b];
+    let a = this.#a;
+    let b = this.#b;
     for (let at = 0; at < end; at += 4) {
       const word = words.getInt32(at, true);
       a ^= Math.imul(word, 0xcc9e2d51);

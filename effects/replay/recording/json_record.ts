@@ -150,7 +150,8 @@ const ENCODER = new TextEncoder();
 /** Adds the UTF-8 bytes of `text` to a running checksum, with the arithmetic of a `Hasher`'s upper lane. */
 export function addToChecksum(sum: number, text: string): number {
   const bytes = ENCODER.encode(text);
-  let [lane, at] = [mixWord(sum, bytes.length), 0];
+  let lane = mixWord(sum, bytes.length);
+  let at = 0;
   for (; at + 4 <= bytes.length; at += 4) {
     lane = mixWord(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
   }

@@ -111,7 +111,8 @@ class LogSlices {
 
   /** Writes the next entries in a frame. */
   write(writer: Writer): void {
-    const [log, prev] = [this.#log, this.#prev];
+    const log = this.#log;
+    const prev = this.#prev;
     const from = prev.index + 1;
     let to = from;
     let bytes = log.at(from).data.length;

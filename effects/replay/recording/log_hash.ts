@@ -52,7 +52,8 @@ export class LogHash {
 
   /** Hashes earlier entries, up to `count` of them or `bytes` of payload. Returns whether all are hashed. */
   advance(count = Infinity, bytes = Infinity): boolean {
-    let [left, room] = [count, bytes];
+    let left = count;
+    let room = bytes;
     while (this.#from > this.#log.first && left > 0 && room > 0) {
       const entry = this.#log.at(this.#from - 1);
       this.#makeRoom(this.#from - 1, this.#to);

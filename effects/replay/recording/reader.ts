@@ -139,7 +139,8 @@ class RecordReader {
 
   /** Ends the current run and any failed starts after it. `whole` means that no data was lost. */
   #endRun(whole: boolean, records: PlacedRecord[]): void {
-    const [empty, end] = [this.#empty, this.#end];
+    const empty = this.#empty;
+    const end = this.#end;
     if (!this.#continuity.complete && end !== null) {
       records.push(this.#cut(end, whole && empty.length === 0));
     } else if (end !== null && end.bytes > 0) {

@@ -131,7 +131,8 @@ export class Replayer {
   }
 
   #completeKeyframe(): void {
-    const [keyframe, keyframePlace] = [this.#keyframe, this.#keyframePlace];
+    const keyframe = this.#keyframe;
+    const keyframePlace = this.#keyframePlace;
     if (keyframe === null || keyframePlace === null || !keyframe.complete) return;
     this.#keyframe = null;
     if (this.#compare !== null) {
@@ -193,7 +194,8 @@ export class Replayer {
 
   #outcomeDiffers(number: number, { type }: Message, got: number, recorded: number, place: Place): void {
     if (this.#differs) return;
-    const [outbox, state] = [(got & 0xffff) !== (recorded & 0xffff), (got >>> 16) !== (recorded >>> 16)];
+    const outbox = (got & 0xffff) !== (recorded & 0xffff);
+    const state = (got >>> 16) !== (recorded >>> 16);
     const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
     this.#differ(number, type, what, `the ${what} differs from the recording`, place);
   }

@@ -104,7 +104,9 @@ export class RunCollector {
   }
 
   #end(ended: boolean): void {
-    const [segment, keyframe, inputs] = [this.#segment, this.#keyframe, this.#inputs];
+    const segment = this.#segment;
+    const keyframe = this.#keyframe;
+    const inputs = this.#inputs;
     this.#keyframe = null;
     this.#inputs = [];
     this.#wanted = true;

@@ -71,7 +71,8 @@ export class SegmentDecoder {
   }
 
   #read(payload: Bytes, records: PlacedRecord[]): void {
-    const [version, segment] = [this.#version, this.#segment];
+    const version = this.#version;
+    const segment = this.#segment;
     if (version === null) return;
     const decoded = decode(payload, (reader) => readRecord(reader, version, segment?.payloads ?? "full"));
     if (E.isLeft(decoded)) throw this.#failure(`the record is damaged. ${decoded.left.message}`, FRAME_HEADER);

@@ -143,7 +143,8 @@ export class SegmentFiles {
 
   /** The numbers of this recording's segments, in order. A copy, even one with a date as its name, states another number. */
   #ownSequences(): readonly number[] {
-    const [own, unfinished] = [new Set<number>(), new Set<number>()];
+    const own = new Set<number>();
+    const unfinished = new Set<number>();
     for (const name of this.#disk.list(this.#folder)) {
       const sequence = O.toUndefined(sequenceOf(name));
       if (sequence === undefined || name !== segmentName(sequence)) continue;

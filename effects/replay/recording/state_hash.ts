@@ -21,7 +21,8 @@ export class StateHash {
 
   /** Requires the log hash to be complete. */
   of(node: Node): Hash {
-    const [hasher, writer] = [this.#hasher, this.#writer];
+    const hasher = this.#hasher;
+    const writer = this.#writer;
     writer.reset();
     writeNode(writer, withoutEntries(node));
     hasher.reset();

@@ -13,7 +13,9 @@ const HASH_INTERVAL_STEPS = 256;
 export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): Generator<RecordingRecord> {
   let sequence = (runs[0]?.segment.sequence ?? 1) - 1;
   for (let i = 0; i < runs.length; i++) {
-    const [last, run, next] = [runs[i - 1], runs[i], runs[i + 1]];
+    const last = runs[i - 1];
+    const run = runs[i];
+    const next = runs[i + 1];
     const { before, segment } = run;
     const continuesRun = last !== undefined && last.segment.run === segment.run;
     if (continuesRun) {

@@ -72,7 +72,10 @@ export class BlockWriter {
     const node = this.#node;
     if (node === null || this.#length === 0) return null;
     this.#node = null;
-    const [first, length, payloads, unencodable] = [this.#first, this.#length, this.#payloads, this.#unencodable];
+    const first = this.#first;
+    const length = this.#length;
+    const payloads = this.#payloads;
+    const unencodable = this.#unencodable;
     this.#length = 0;
     return { first, length, node, bytes: this.#writer.copy(), payloads, unencodable };
   }

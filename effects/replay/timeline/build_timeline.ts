@@ -154,7 +154,8 @@ class TrackBuilder {
           if (isOfStartNode(this.#segment, node)) markShell(node.options, "startNode");
           const payloads = this.#segment?.payloads ?? "full";
           const isExact = (this.#segment?.version.minor ?? 0) >= 2;
-          const [began, clusterName] = [this.#began, O.toUndefined(this.#segment?.cluster ?? O.none)];
+          const began = this.#began;
+          const clusterName = O.toUndefined(this.#segment?.cluster ?? O.none);
           this.#track.begin({
             run,
             before,

@@ -38,7 +38,8 @@ export function localTimes(track: Track): Float64Array<ArrayBuffer> {
     if (isExact) continue;
     const tickMs = estimateTickMs(track, times, { afterLast, first });
     for (let from = first; from < afterLast;) {
-      let [to, ticks] = [from + 1, 0];
+      let to = from + 1;
+      let ticks = 0;
       for (; to < afterLast && times[to] === times[from]; to++) if (isRegularTick(track, to)) ticks++;
       const room = to < afterLast ? Math.min(times[to] - times[from], FLUSH_INTERVAL_MS + ticks * tickMs) : 0;
       for (let i = from + 1; i < to; i++) times[i] = times[from] + room * (i - from) / (to - from);
@@ -150,7 +151,8 @@ function linkDelaysOf(count: number, pairs: Iterable<SendReceivePair>): readonly
   const ways = Array.from({ length: count }, () => new Map<number, LinkDelay>());
   for (const { from, sent, to, received } of pairs) {
     const delay = received - sent;
-    const [out, home] = [linkDelayTo(ways[from], to), linkDelayTo(ways[to], from)];
+    const out = linkDelayTo(ways[from], to);
+    const home = linkDelayTo(ways[to], from);
     out.there = Math.min(out.there, delay);
     home.back = Math.min(home.back, delay);
   }
@@ -171,7 +173,8 @@ function nextRunToAlign(
   talks: readonly boolean[],
   before: readonly (number | null)[],
 ): number {
-  let [ready, open] = [-1, -1];
+  let ready = -1;
+  let open = -1;
   for (let run = 0; run < offsets.length; run++) {
     if (!Number.isNaN(offsets[run])) continue;
     if (open < 0) open = run;

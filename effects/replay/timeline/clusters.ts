@@ -122,7 +122,8 @@ function isCopy(a: Life, b: Life): boolean {
 /** Whether two runs are parts of the same one. Copies that were taken at different times begin and end differently. */
 function shareSteps(a: Track, one: TrackRun, b: Track, other: TrackRun): boolean {
   const shift = other.first - other.before - (one.first - one.before);
-  const [from, to] = [Math.max(one.first, other.first - shift), Math.min(one.afterLast, other.afterLast - shift)];
+  const from = Math.max(one.first, other.first - shift);
+  const to = Math.min(one.afterLast, other.afterLast - shift);
   for (let i = from; i < to; i++) {
     if (a.times.at(i) !== b.times.at(i + shift) || a.receives.at(i) !== b.receives.at(i + shift)) return false;
   }
@@ -147,7 +148,8 @@ function replicationPairs(lives: readonly Life[], keys: number): readonly (reado
   /** For each message key, the position of its sender in `lives` plus 1. */
   const senders = new Int32Array(keys);
   lives.forEach(({ runs, track }, i) => {
-    const [from, to] = [track.sentBefore(runs[0].first), track.sentBefore(runs[runs.length - 1].afterLast)];
+    const from = track.sentBefore(runs[0].first);
+    const to = track.sentBefore(runs[runs.length - 1].afterLast);
     for (let sent = from; sent < to; sent++) {
       const key = track.sends.at(sent);
       senders[key] = senders[key] === 0 || senders[key] === i + 1 ? i + 1 : SEVERAL;

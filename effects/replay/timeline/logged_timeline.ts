@@ -193,7 +193,14 @@ class StepBuilder {
   #add(node: NodeId, line: number, message: Message, label: string | null, cause: number | null = null): LoggedStep {
     const recent = this.#stepsOf(node);
     const step: LoggedStep = {
-      ...{ node, line, message, label, cause, at: this.#at, deliveries: [], isExact: false },
+      node,
+      line,
+      message,
+      label,
+      cause,
+      at: this.#at,
+      deliveries: [],
+      isExact: false,
       number: this.steps.length + 1,
       step: (this.byNode.get(node)?.length ?? 0) + 1,
       shown: recent.at(-1)?.shown ?? NOTHING_SHOWN,
@@ -325,7 +332,8 @@ function timelineOf({ byLine, byNode, steps }: StepBuilder, { describeLine, loca
   const shownBefore = ({ node, step }: LoggedStep): Shown => stepsOf(node)[step - 2]?.shown ?? NOTHING_SHOWN;
   const placeOf = ({ line }: LoggedStep) => ({ file: locate(line).file, at: locate(line).line, unit: "line" } as const);
   const marksOf = (step: LoggedStep): number => {
-    const [before, after] = [shownBefore(step), step.shown];
+    const before = shownBefore(step);
+    const after = step.shown;
     return (before.role !== after.role || before.term !== after.term ? MARKS.role : 0) |
       (after.commit > before.commit ? MARKS.commit : 0) |
       (step.message.type === "InstallSnapshot" ? MARKS.snapshot : 0);
@@ -359,7 +367,14 @@ function timelineOf({ byLine, byNode, steps }: StepBuilder, { describeLine, loca
     step: (number): TimelineStep => {
       const { cause, deliveries, message, node, step } = get(number);
       return {
-        ...{ number, node, step, message, cause, deliveries, run: 1, place: placeOf(get(number)) },
+        number,
+        node,
+        step,
+        message,
+        cause,
+        deliveries,
+        run: 1,
+        place: placeOf(get(number)),
         at: Number.isNaN(at[number - 1]) ? null : at[number - 1],
         outbox: deliveries.flatMap(({ message }) => "to" in message ? [{ type: "Send", message } as const] : []),
       };
@@ -393,13 +408,11 @@ function nodeOf(id: NodeId, { commit, last, lead, role, term, vote }: Shown): No
   const blank = follower(id, [id], 0, Log.after());
   const shown = {
     ...blank,
-    ...{
-      term,
-      commit,
-      log: Log.after(last),
-      stable: last.index,
-      configuration: { ...blank.configuration, voters: [] },
-    },
+    term,
+    commit,
+    log: Log.after(last),
+    stable: last.index,
+    configuration: { ...blank.configuration, voters: [] },
     vote: vote === 0 ? O.none : O.some(vote),
     lead: lead === 0 ? O.none : O.some(lead),
   };
@@ -419,10 +432,14 @@ export function stepAtLine(timeline: Timeline, line: number): number {
 
 /** The same in the timeline of joined logs, whose lines are not in order. A line without a step gets the next one. */
 export function stepAtPlace(timeline: Timeline, file: string, line: number): number {
-  let [found, foundLine] = [0, Infinity];
+  let found = 0;
+  let foundLine = Infinity;
   for (let number = 1; number <= timeline.length && foundLine !== line; number++) {
     const { place } = timeline.step(number);
-    if (place.file === file && place.at >= line && place.at < foundLine) [found, foundLine] = [number, place.at];
+    if (place.file === file && place.at >= line && place.at < foundLine) {
+      found = number;
+      foundLine = place.at;
+    }
   }
   return found;
 }

@@ -114,7 +114,8 @@ export class NodeUptime {
 
   /** Without times, a message counts as lost once it is overtaken, or once its receiver has ticked for an election timeout. */
   #findInFlightByTicks(tracks: readonly UptimeTrack[], { cause, numbers, track }: StepOrder, t: number): void {
-    const [own, { node: receiver, runs, tags }] = [numbers[t], tracks[t]];
+    const own = numbers[t];
+    const { node: receiver, runs, tags } = tracks[t];
     const overdue = own.filter((_, i) => tags.at(i) === TICK).at(-runs[0].state.options.electionTick) ?? 0;
     const overtaken = tracks.map(() => 0);
     for (const step of own) {

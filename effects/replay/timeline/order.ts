@@ -87,7 +87,8 @@ function sharedTimes(
   });
   const { offsets, parts } = split.contradictions < whole.contradictions ? split : whole;
   tracks.forEach(({ runs }, t) => {
-    let [last, position] = [-Infinity, -1];
+    let last = -Infinity;
+    let position = -1;
     parts[t].forEach(({ afterLast, began, first, resumesAt }, i) => {
       const run = runs[resumesAt === undefined ? ++position : position];
       const aheadMs = began === null ? null : Math.round(began - offsets[t][i]);
@@ -176,7 +177,9 @@ function* unambiguousPairs(
         const sentAt = sends.localOf(message);
         const runs = parts[sender];
         const run = lastUpTo(runs.length, (i) => runs[i].first, sentAt);
-        const [from, to, isAppend] = [bases[sender] + run, bases[t] + r, track.tags.at(local) === APPEND];
+        const from = bases[sender] + run;
+        const to = bases[t] + r;
+        const isAppend = track.tags.at(local) === APPEND;
         yield { from, sent: times[sender][sentAt], to, received: times[t][local], isAppend };
       }
     }
@@ -238,7 +241,10 @@ class TrackMerger {
   }
 
   #ordered(): StepOrder {
-    const [track, local, at, numbers] = [this.#track, this.#local, this.#at, this.#numbers];
+    const track = this.#track;
+    const local = this.#local;
+    const at = this.#at;
+    const numbers = this.#numbers;
     // Without wall-clock times, make times relative to the first step.
     const [first] = at;
     if (first < MIN_UNIX_MS) { for (let i = 0; i < at.length; i++) at[i] -= first; }
@@ -291,14 +297,18 @@ class TrackMerger {
   /** Computes the delivery outcomes once all steps are numbered. */
   #fates(): Pick<StepOrder, "cause" | "fates" | "late"> {
     const { bases, count } = this.#sends;
-    const [cause, received, sent] = [new Int32Array(this.#count), new Int32Array(count), new Int32Array(count)];
+    const cause = new Int32Array(this.#count);
+    const received = new Int32Array(count);
+    const sent = new Int32Array(count);
     for (let message = 0; message < count; message++) {
       sent[message] = this.#numbers[this.#sends.trackOf(message)][this.#sends.localOf(message)];
     }
-    const [duplicates, late] = [new Map<number, number[]>(), new Set<number>()];
+    const duplicates = new Map<number, number[]>();
+    const late = new Set<number>();
     const { length } = bases;
     // Per link: the latest message received, and the latest one that waited for an fsync.
-    const [arrived, waited] = [new Int32Array(length * length).fill(NONE), new Int32Array(length * length).fill(NONE)];
+    const arrived = new Int32Array(length * length).fill(NONE);
+    const waited = new Int32Array(length * length).fill(NONE);
     for (let i = 0; i < this.#count; i++) {
       const message = this.#messages[this.#track[i]][this.#local[i]];
       if (message === NO_MESSAGE || sent[message] > i) continue;

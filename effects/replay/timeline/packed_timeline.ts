@@ -87,7 +87,8 @@ export function assembleTimeline(
 function markOutlived(tracks: readonly Track[], { at, cause, local, numbers, track }: StepOrder): void {
   const ignored = MESSAGE_TYPES.code("MessageIgnored");
   tracks.forEach(({ node, runs }, t) => {
-    const [run, last] = [runs[runs.length - 1], numbers[t].at(-1)];
+    const run = runs[runs.length - 1];
+    const last = numbers[t].at(-1);
     if (run.end !== "closed" || last === undefined) return;
     for (let i = at.length - 1; at[i] > at[last - 1] + THRESHOLDS.totalDelayMs && !run.isOutlived; i--) {
       const { senders, tags } = tracks[track[i]];
@@ -336,8 +337,11 @@ export function columnsOf(
 ): TimelineColumns {
   const { length } = ordered.track;
   const node = new Uint16Array(length);
-  const [message, role, marks] = [new Uint8Array(length), new Uint8Array(length), new Uint8Array(length)];
-  const [term, commit] = [new Float64Array(length), new Float64Array(length)];
+  const message = new Uint8Array(length);
+  const role = new Uint8Array(length);
+  const marks = new Uint8Array(length);
+  const term = new Float64Array(length);
+  const commit = new Float64Array(length);
   const positions = tracks.map((track) => nodes.indexOf(track.node));
   for (let i = 0; i < length; i++) {
     const track = tracks[ordered.track[i]];
@@ -369,7 +373,8 @@ function evidenceOf(
     unapplied[i] = tracks[track[i]].unapplied.at(local[i]);
     unappliedKib[i] = tracks[track[i]].unappliedKib.at(local[i]);
   }
-  const [to, waits] = [new Int32Array(sent.length), new Uint8Array(sent.length)];
+  const to = new Int32Array(sent.length);
+  const waits = new Uint8Array(sent.length);
   tracks.forEach(({ receivers, waits: waiting }, t) => {
     to.set(receivers.finish(), bases[t]);
     waits.set(waiting.finish(), bases[t]);

@@ -93,7 +93,8 @@ export class SendIndex {
       resumptions.map((first) => ({ from: times[t][first - 1] ?? -Infinity, to: times[t][first] }))
     );
     for (let key = 0; key < this.#keys; key++) {
-      const [from, first] = [sends.begins[key], receipts.begins[key]];
+      const from = sends.begins[key];
+      const first = receipts.begins[key];
       const sent = sends.begins[key + 1] - from;
       let received = receipts.begins[key + 1] - first;
       if (sent === 0 || received === 0) continue;
@@ -228,7 +229,8 @@ export function matchByDelay(
   let sums = new Float64Array(0);
   for (let i = 0; i < fewer; i++) {
     const width = max[i] - min[i] + 1;
-    const [best, is] = [new Float64Array(width), new Uint8Array(width)];
+    const best = new Float64Array(width);
+    const is = new Uint8Array(width);
     for (let at = 0; at < width; at++) {
       const before = i === 0 ? 0 : sums[Math.min(min[i] + at - 1 - min[i - 1], sums.length - 1)];
       const took = delay(i, min[i] + at);
@@ -254,7 +256,8 @@ function candidateRanges(
   delay: (few: number, many: number) => number,
   { early, late }: Tolerance,
 ): readonly [min: Int32Array, max: Int32Array] {
-  const [min, max] = [new Int32Array(fewer), new Int32Array(fewer)];
+  const min = new Int32Array(fewer);
+  const max = new Int32Array(fewer);
   const spare = more - fewer;
   for (let i = 0, low = 0, high = 0; i < fewer; i++) {
     const isIn = (at: number): boolean => delay(i, at) >= -early && delay(i, at) <= late;
@@ -262,7 +265,8 @@ function candidateRanges(
     while (low < i + spare && !isIn(low) && isCloser(delay(i, low + 1), delay(i, low))) low++;
     high = Math.max(high, low);
     while (high < i + spare && high - low < MAX_CANDIDATES && isIn(high + 1)) high++;
-    [min[i], max[i]] = [low, high];
+    min[i] = low;
+    max[i] = high;
     low++;
   }
   return [min, max];

@@ -133,9 +133,11 @@ function* eventsOfDisruptions({ disruptions = [], length, nodes }: Timeline): Ge
 function* eventsOfOverwrites(timeline: Timeline): Generator<OrderedEvent> {
   const settledTerms = new Map<NodeId, number>();
   for (const number of stepsWhere(timeline, { types: ["Append"] })) {
-    const [node, term] = [nodeAt(timeline, number), timeline.columns.term[number - 1]];
+    const node = nodeAt(timeline, number);
+    const term = timeline.columns.term[number - 1];
     if (settledTerms.get(node) === term) continue;
-    const [before, after] = [timeline.before(number).log, timeline.after(number).log];
+    const before = timeline.before(number).log;
+    const after = timeline.after(number).log;
     if (before === after) continue;
     settledTerms.set(node, term);
     const index = firstReplaced(before, after);

@@ -176,7 +176,8 @@ export class ForkedView implements Timeline {
 
   /** Whether the step sends a message that a recorded node never receives. */
   #losesMessage(number: number, outbox: Outbox): boolean {
-    let [nth, lost] = [0, false];
+    let nth = 0;
+    let lost = false;
     forEachSent(outbox, (message) => {
       if (message.type === "Persisted") return;
       if (!this.#received.has(`${number} ${nth++}`) && this.#isLoss(number, message)) lost = true;
@@ -195,7 +196,8 @@ export class ForkedView implements Timeline {
 
   #drawn(): TimelineColumns {
     const { columns } = this.#base;
-    const [at, length] = [this.#at, this.length];
+    const at = this.#at;
+    const length = this.length;
     const drawn = {
       node: copyPrefix(columns.node, new Uint16Array(length), at),
       message: copyPrefix(columns.message, new Uint8Array(length), at),

@@ -30,7 +30,8 @@ export function buildRoleSpans(timeline: TimelineOutline): RoleSpans {
     const uptimes = uptimesOf(timeline).get(node) ?? [];
     // Without ticks, a node that takes no step may just be idle.
     const isLate = hasTicks(timeline) && uptimes[0]?.from - timeAt(timeline, 1) > MIN_DRAWN_MS;
-    const [starts, roles] = [[0], [isLate ? ABSENT : ROLE_NAMES.code("follower")]];
+    const starts = [0];
+    const roles = [isLate ? ABSENT : ROLE_NAMES.code("follower")];
     const begin = (step: number, role: number): void => {
       if (roles.at(-1) === role) return;
       starts.push(step);

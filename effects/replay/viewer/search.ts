@@ -182,7 +182,14 @@ interface Query {
 }
 
 const EMPTY_QUERY: Query = {
-  ...{ node: null, term: null, index: null, ticket: null, message: null, marks: 0, step: null, key: null },
+  node: null,
+  term: null,
+  index: null,
+  ticket: null,
+  message: null,
+  marks: 0,
+  step: null,
+  key: null,
 };
 
 /** Keywords that take a number. */

@@ -118,7 +118,8 @@ export interface LogWindow {
 
 /** The last `max` indexes or fewer, ending with the longest log. */
 export function logWindow(nodes: Iterable<Node>, max: number): LogWindow {
-  let [first, last] = [Infinity, 0];
+  let first = Infinity;
+  let last = 0;
   for (const { log } of nodes) {
     first = Math.min(first, log.first);
     last = Math.max(last, log.last.index);
@@ -133,7 +134,8 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
   const window = logWindow(states.values(), entries);
   if (number === 0) return initialDetails(timeline, states, window);
   const step = timeline.step(number);
-  const [before, after] = [timeline.before(number), timeline.after(number)];
+  const before = timeline.before(number);
+  const after = timeline.after(number);
   const changed = changedFields(before, after);
   const marked = markedEntries(before, after, window);
   const unrecorded = unrecordedDuring(timeline, number, number);
@@ -161,7 +163,8 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
 }
 
 /** The maximum number of entries described per message, and of characters per entry. */
-const [MAX_ENTRIES, MAX_CHARS] = [3, 100];
+const MAX_ENTRIES = 3;
+const MAX_CHARS = 100;
 
 function describeEntries(message: Message): readonly string[] {
   if (!("entries" in message)) return [];
@@ -269,7 +272,8 @@ function markedEntries(before: Node, after: Node, { count, from }: LogWindow): r
 
 function changedFields(before: Node, after: Node): readonly string[] {
   return FIELDS.filter((member) => {
-    const [was, is] = [before[member], after[member]];
+    const was = before[member];
+    const is = after[member];
     if (member === "vote" || member === "lead") {
       return O.toNullable(before[member]) !== O.toNullable(after[member]);
     }
@@ -358,7 +362,8 @@ export function describeLoggedChanges(timeline: Timeline, number: number): reado
 
 function describeChangedFields<Of>(fields: Fields<Of>, before: Of, after: Of): readonly string[] {
   return fields.flatMap(([name, value]) => {
-    const [was, is] = [value(before), value(after)];
+    const was = value(before);
+    const is = value(after);
     return was === is ? [] : [`${name}: ${was} → ${is}`];
   });
 }

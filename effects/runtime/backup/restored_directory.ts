@@ -16,7 +16,8 @@ export function markRestored(dataDir: string): void {
  * or edit the note, so a file with another text counts only if `raft` holds a log.
  */
 export function logDirectory(dataDir: string): string {
-  const [note, nested] = [`${dataDir}/${NOTE}`, `${dataDir}/raft`];
+  const note = `${dataDir}/${NOTE}`;
+  const nested = `${dataDir}/raft`;
   return existsSync(note) && (holdsLog(nested) || isOurNote(note)) ? nested : dataDir;
 }
 

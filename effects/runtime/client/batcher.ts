@@ -242,7 +242,8 @@ export class Batcher {
         if (session === "new") session = undefined;
       } else if (isExpired && history.uncertainSince === Infinity) {
         // The session expired while it was idle. None of these commands was applied, so they can start over.
-        [session, history] = ["new", NO_ATTEMPTS];
+        session = "new";
+        history = NO_ATTEMPTS;
       } else if (sent.isRefused) {
         // Each command keeps the identity that it had in the batch, which may have been applied.
         const identityOf = ({ number }: Item): Identity => ({ key: key && `${key}.${number}`, session });
@@ -310,7 +311,8 @@ function* splitIntoBatches(calls: readonly Call[]): Generator<readonly Call[]> {
     const isFull = batch.length === MAX_BATCH_ITEMS || bytes + call.body.length > MAX_BATCH_BYTES;
     if (batch.length > 0 && (isFull || call.deadline - batch[0].deadline > MAX_DEADLINE_SPREAD_MS)) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(call);
     bytes += call.body.length;

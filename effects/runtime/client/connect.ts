@@ -194,7 +194,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     { body, headers, signal, timeoutMs }: EncodedCall,
   ): Promise<Either<ClientError, Bytes>> {
     const { clock } = this.#parts;
-    const [batcher, deadline] = [this.#batcherFor(request), clock.now() + timeoutMs];
+    const batcher = this.#batcherFor(request);
+    const deadline = clock.now() + timeoutMs;
     const answer = await batcher.send(body, headers, timeoutMs, signal);
     // `Rejected` proves that no attempt has taken effect.
     if (E.isRight(answer) || answer.left.type !== "Rejected" || answer.left.reason !== "InvalidRequest") return answer;
@@ -233,7 +234,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
 
   /** Consecutive calls mostly have the same headers, so those are built and checked only once. */
   #callHeaders<Input, Output>(mediaType: string, { key, responseCodec }: Exchange<Input, Output>): CallHeaders {
-    const [accept, token] = [acceptedBy(responseCodec), this.#token()];
+    const accept = acceptedBy(responseCodec);
+    const token = this.#token();
     let last = this.#lastHeaders;
     if (last?.headers["content-type"] !== mediaType || last.headers.accept !== accept || last.token !== token) {
       const headers = checked({ "content-type": mediaType, accept, ...authorization(token) });

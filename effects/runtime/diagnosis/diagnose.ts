@@ -76,7 +76,8 @@ export function diagnose(collected: Evidence): readonly Finding[] {
   }
   for (const root of new Set([...roots, ...causes.values()])) {
     if (root === undefined) continue;
-    const [own, elections] = [symptomsOf.get(root) ?? [], electionsOf.get(root) ?? []];
+    const own = symptomsOf.get(root) ?? [];
+    const elections = electionsOf.get(root) ?? [];
     if (isSignificant(root, evidence) || elections.length > 0) {
       findings.push(
         toFinding(withExplanation(root, roots), [

@@ -219,7 +219,8 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
           ...isLast && removed.includes(peer) && { isRemoved: true },
         });
       }
-      const [electionMs, heartbeatMs] = [own?.timing?.electionMs ?? Infinity, other.timing?.heartbeatMs ?? 0];
+      const electionMs = own?.timing?.electionMs ?? Infinity;
+      const heartbeatMs = other.timing?.heartbeatMs ?? 0;
       if (connected && electionMs <= heartbeatMs) {
         const what =
           `its election timeout (${electionMs} ms) must exceed the heartbeat interval of node ${peer} (${heartbeatMs} ms)`;

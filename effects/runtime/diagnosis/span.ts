@@ -55,7 +55,8 @@ export function coveredMs(span: Span, others: readonly Span[]): number {
 export function intersect(left: readonly Span[], right: readonly Span[]): readonly Span[] {
   const found: Span[] = [];
   for (let i = 0, j = 0; i < left.length && j < right.length;) {
-    const [a, b] = [left[i], right[j]];
+    const a = left[i];
+    const b = right[j];
     const span = spanFrom(a.from > b.from ? a : b, Math.min(a.to, b.to));
     if (span.from < span.to) found.push(span);
     if (a.to < b.to) i++;

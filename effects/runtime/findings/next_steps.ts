@@ -264,7 +264,8 @@ function ascending(ids: Nodes): Nodes {
 
 function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {
   const each = (prefix: string): string => ids.map((id) => `\`${prefix}${id}\``).join(" and ");
-  const [command, call] = [each("RAFT MEMBER REMOVE "), `changeMembers({ remove: [${ids.join(", ")}] })`];
+  const command = each("RAFT MEMBER REMOVE ");
+  const call = `changeMembers({ remove: [${ids.join(", ")}] })`;
   if (protocols.includes("resp")) return `run ${command}`;
   if (protocols.includes("monitor")) return `call \`node.${call}\` in a running process`;
   if (protocols.includes("http")) return `send ${each("DELETE /members/")}`;

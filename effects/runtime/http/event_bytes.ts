@@ -41,7 +41,10 @@ export class EventBytes {
     const key = `${id} ${data.form}`;
     const cached = this.#cache.get(data.source)?.get(key);
     if (cached !== undefined) return cached;
-    if (this.#cachedBytes > MAX_CACHED_BYTES) [this.#cache, this.#cachedBytes] = [new WeakMap(), 0];
+    if (this.#cachedBytes > MAX_CACHED_BYTES) {
+      this.#cache = new WeakMap();
+      this.#cachedBytes = 0;
+    }
     const bytes = encodeEvent(id, data.text());
     this.#cache.set(data.source, (this.#cache.get(data.source) ?? new Map()).set(key, bytes));
     this.#cachedBytes += bytes.length + BYTES_PER_EVENT;

@@ -29,7 +29,8 @@ async function handleRequest(incoming: IncomingMessage, outgoing: ServerResponse
   });
   Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
   const response = await handler(request);
-  const [own, body] = [Object.fromEntries(response.headers), response.body];
+  const own = Object.fromEntries(response.headers);
+  const body = response.body;
   if (body === null) return void outgoing.writeHead(response.status, own).end();
   if (isStreamed(response)) return await pipeline(chunksOf(body, outgoing), outgoing.writeHead(response.status, own));
   // Like Deno's native server, send a whole body in one piece, with its length.

@@ -64,7 +64,8 @@ export interface Tokens {
 
 /** The rights of a client. `presents` says whether it has sent a given token. */
 export function rightsOf({ adminToken, readToken, token }: Tokens, presents: (token: string) => boolean): Rights {
-  const [main, admin] = [token(), adminToken?.() ?? O.none];
+  const main = token();
+  const admin = adminToken?.() ?? O.none;
   const isPresented = O.exists(presents);
   if (isPresented(admin)) return "admin";
   const ordinary = O.isSome(admin) ? "write" : "admin";

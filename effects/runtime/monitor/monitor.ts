@@ -91,7 +91,12 @@ export class Monitor {
     const { advertise, hosts, listen, origins } = this.#options;
     const { readToken, tls, token, validity } = this.#security;
     const { handle } = nodeHandler({
-      ...{ listen, node, origins, readToken, tls, token },
+      listen,
+      node,
+      origins,
+      readToken,
+      tls,
+      token,
       blockingElectionMs: node.journal.timing?.electionMs,
       clock: this.#clock,
       hosts: allowedHosts(listen, advertise, hosts),

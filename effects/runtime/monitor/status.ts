@@ -183,7 +183,8 @@ export async function collectOverview(
           signal,
           redirect: "error",
         });
-      const [advertised, inner] = [monitorAddressOf(member.clients) ?? "", containerAddressOf(member)];
+      const advertised = monitorAddressOf(member.clients) ?? "";
+      const inner = containerAddressOf(member);
       return get(advertised).catch((error) => inner === null ? Promise.reject(error) : get(inner));
     },
     // Distinguishing a paused process from a lost host is left to `doctor`.

@@ -194,7 +194,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       const what = `it could not use all of its stored data at startup. ${notice.replace(/\.$/, "")}`;
       journal.add({ type: "Alert", peer: identity.id, what });
     }
-    const [events, signal] = [new Events(), this.#stopping.signal];
+    const events = new Events();
+    const signal = this.#stopping.signal;
     const context = { engine: this, settings, identity, storage, system, clock, logger, journal, events, signal };
     this.context = context;
 
@@ -231,7 +232,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({
       ...context,
-      ...{ applier, cluster, machine, marks, network, snapshots },
+      applier,
+      cluster,
+      machine,
+      marks,
+      network,
+      snapshots,
       protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
     });
 
@@ -243,7 +249,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const versions = this.#adapter?.versions;
     const releases = this.releases = versions && new Releases({
       ...context,
-      ...{ applier, cluster, compaction: this.compaction, probes, recordUpdates, snapshots, time, versions },
+      applier,
+      cluster,
+      compaction: this.compaction,
+      probes,
+      recordUpdates,
+      snapshots,
+      time,
+      versions,
     });
 
     // Client requests.
@@ -270,7 +283,16 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     });
     const writes = this.writes = new Writes({
       ...context,
-      ...{ cluster, disk, machine, persistence, probes, queue, releases, requests, rpc, stamping },
+      cluster,
+      disk,
+      machine,
+      persistence,
+      probes,
+      queue,
+      releases,
+      requests,
+      rpc,
+      stamping,
     });
     const lease = this.lease = new LeaseClock({ ...context, local: cluster.local });
     const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });
@@ -286,7 +308,18 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const delays = this.#delays = new Delays({ ...context, applier, persistence });
     const leadership = this.leadership = new Leadership({
       ...context,
-      ...{ applier, cluster, connections, delays, disk, leaderWork, moves, network, pauses, probes, rpc, transfers },
+      applier,
+      cluster,
+      connections,
+      delays,
+      disk,
+      leaderWork,
+      moves,
+      network,
+      pauses,
+      probes,
+      rpc,
+      transfers,
       awaitsChosenState: () => marks !== null && marks.donor !== null,
       isLeaving,
     });
@@ -303,7 +336,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
     const changeRequests = this.changeRequests = new ChangeRequests({
       ...context,
-      ...{ cluster, confirmation, leadership, membership, probes, reads, requests, rpc },
+      cluster,
+      confirmation,
+      leadership,
+      membership,
+      probes,
+      reads,
+      requests,
+      rpc,
     });
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
     this.forming = new NodeForming(
@@ -312,24 +352,39 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     );
     const selfWatch = this.selfWatch = startSelfWatch({
       ...context,
-      ...{ applier, cluster, delays, moves, network, pauses, probes, queue, rpc },
+      applier,
+      cluster,
+      delays,
+      moves,
+      network,
+      pauses,
+      probes,
+      queue,
+      rpc,
     });
     this.inbound = new Inbound({
       ...context,
-      ...{ applier, clients, cluster, integrity, leadership, membership, network, probes, readRounds, selfWatch },
-      ...{
-        changeRequests,
-        confirmation,
-        connections,
-        disk,
-        job,
-        leaderWork,
-        moves,
-        reads,
-        snapshots,
-        stamping,
-        writes,
-      },
+      applier,
+      clients,
+      cluster,
+      integrity,
+      leadership,
+      membership,
+      network,
+      probes,
+      readRounds,
+      selfWatch,
+      changeRequests,
+      confirmation,
+      connections,
+      disk,
+      job,
+      leaderWork,
+      moves,
+      reads,
+      snapshots,
+      stamping,
+      writes,
     });
   }
 

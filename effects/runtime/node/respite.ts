@@ -31,7 +31,8 @@ export class Respite {
   after<A>(request: Promise<A>, run: AbortSignal, options: RequestOptions): Promise<A> {
     const { clock, engine, forming, settings: { waits } } = this.#parts;
     if (waits.maxRespiteMs === 0) return request;
-    const [beganAt, { commit }] = [clock.now(), engine.node];
+    const beganAt = clock.now();
+    const { commit } = engine.node;
     return request.then(async (result) => {
       const { endedAt, ms } = this.#latestBlocks();
       const deadline = beganAt + (options.timeoutMs ?? Infinity);

@@ -142,7 +142,9 @@ function readOther(reader: Reader): Envelope {
     case 1:
       return { type: "Open", nonce: reader.remaining() };
     case 2: {
-      const [session, sequence, acknowledged] = [reader.varint(), reader.varint(), reader.varint()];
+      const session = reader.varint();
+      const sequence = reader.varint();
+      const acknowledged = reader.varint();
       return { type: "InSession", session, sequence, acknowledged, command: reader.remaining() };
     }
     case 3:
@@ -152,7 +154,8 @@ function readOther(reader: Reader): Envelope {
       return { type: "Keyed", key, command: reader.remaining() };
     }
     case KEYED_WITH_ARRIVAL: {
-      const [arrival, key] = [{ time: reader.varint(), index: reader.varint() }, reader.string()];
+      const arrival = { time: reader.varint(), index: reader.varint() };
+      const key = reader.string();
       return { type: "Keyed", key, command: reader.remaining(), arrival };
     }
     default:

@@ -438,7 +438,9 @@ function encodeSession({ used, time, digest, acknowledged, replies }: StoredSess
 
 function decodeSession(name: string, value: Bytes): StoredSession {
   const reader = new Reader(value);
-  const [used, acknowledged, count] = [reader.varint(), reader.varint(), reader.varint()];
+  const used = reader.varint();
+  const acknowledged = reader.varint();
+  const count = reader.varint();
   const replies = new Map<number, CachedReply>();
   for (let i = 0; i < count; i++) {
     const sequence = reader.varint();

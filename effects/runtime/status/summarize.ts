@@ -109,7 +109,10 @@ function outsiderOverview(facts: Facts, common: Common, standing: Partial<Member
   const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
   const own = overviewOf(memberIn(observer, observer.id) ?? self, observer, observer, 0);
   return {
-    ...{ ...common, health: "unavailable", failureTolerance: null, leader: null },
+    ...common,
+    health: "unavailable",
+    failureTolerance: null,
+    leader: null,
     problems: [
       ...isJoining(observer, answers) ? [`Node ${observer.id} has not received the cluster's state yet.`] : [],
       ...ongoing.map(describeFinding),

@@ -229,7 +229,8 @@ function findEnd(folder: Folder, sequences: readonly number[]): Pick<SalvagedLog
       if (!continues && !followsGap) continue;
       if (!continues) metadata.skipped();
       if (O.isNone(O.tryCatch(() => readParts(new Reader(record.parts), metadata)))) return null;
-      [position, chain] = [record.position + record.size, record.checksum];
+      position = record.position + record.size;
+      chain = record.checksum;
     }
     const at = position - (header?.start ?? Infinity);
     const isLast = at > 0 && position >= synced && !records.some((record) => record.position >= position);

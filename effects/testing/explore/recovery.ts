@@ -179,9 +179,11 @@ export class RecoveryCheck {
 
   // The cluster must settle while it is idle, because a request would hide work that is stuck. Requests leave no trace.
   #probe(): string | null {
-    const [why, leader] = [this.#whyUnsettled(), this.#leader()];
+    const why = this.#whyUnsettled();
+    const leader = this.#leader();
     if (why !== null || leader === undefined) return why;
-    const [key, settled] = [this.#hosts.join(), [...this.#hosts]];
+    const key = this.#hosts.join();
+    const settled = [...this.#hosts];
     if (!this.#served.has(key)) this.#served.set(key, this.#whyRequestsFail(leader));
     this.#hosts = settled;
     return this.#served.get(key) ?? null;

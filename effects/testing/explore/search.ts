@@ -69,7 +69,10 @@ export class Search {
     this.#rules = {
       step: options.step ?? PRODUCTION_REDUCER.step,
       start: options.start ?? PRODUCTION_REDUCER.start,
-      ...{ nodes, settings, delayedWrites, delayedApplies },
+      nodes,
+      settings,
+      delayedWrites,
+      delayedApplies,
       hasShortPromises: hasDisconnects(limits),
       hasLongTimeout: hasLongTimeout(limits),
     };
@@ -252,7 +255,8 @@ export class Search {
     for (let at = state; this.#parents.items[at] >= 0; at = this.#parents.items[at]) {
       actions.push(this.#actions.items[at]);
     }
-    const [space, symmetry] = [this.#space, this.#symmetry];
+    const space = this.#space;
+    const symmetry = this.#symmetry;
     space.begin(this.#first);
     let chosen = space.next.slice(0, space.length);
     let previous = chosen;

@@ -10,7 +10,8 @@ import type { Transitions } from "./transitions.ts";
 export function whyDiscardIsUnsound(transitions: Transitions): string | null {
   const { term, campaigns, from, next } = transitions;
   for (let i = 0; i < transitions.size; i++) {
-    const [before, after] = [from.items[i], next.items[i]];
+    const before = from.items[i];
+    const after = next.items[i];
     const back = term.items[after] < term.items[before];
     const again = term.items[after] === term.items[before] && campaigns.items[after] > campaigns.items[before];
     if (back || again) return "a node returns to an earlier term or a finished campaign";

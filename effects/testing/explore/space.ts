@@ -327,7 +327,8 @@ export class StateSpace {
     for (let i = 0; i < nodes; i++) {
       const other = transitions.log.items[next[i]];
       if (other === log || this.#matching.get(log, other) !== UNKNOWN) continue;
-      const [one, another] = [transitions.hosts.at(next[changed]), transitions.hosts.at(next[i])];
+      const one = transitions.hosts.at(next[changed]);
+      const another = transitions.hosts.at(next[i]);
       try {
         assertLogsMatch(one.id, one.node.log, another.id, another.node.log);
       } catch (error) {

@@ -196,7 +196,8 @@ export class Fingerprints {
     let slot = a & this.#mask;
     while (true) {
       const at = 2 * slot;
-      const [x, y] = [slots[at], slots[at + 1]];
+      const x = slots[at];
+      const y = slots[at + 1];
       if (x === 0 && y === 0) {
         slots[at] = a;
         slots[at + 1] = b;

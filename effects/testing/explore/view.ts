@@ -40,12 +40,14 @@ class StateView implements WorldView {
   }
 
   get hosts(): readonly Host[] {
-    const [space, words] = [this.#space, this.#words];
+    const space = this.#space;
+    const words = this.#words;
     return Array.from({ length: space.nodes }, (_, i) => space.transitions.hosts.at(words[i]));
   }
 
   get messages(): readonly PeerMessage[] {
-    const [space, words] = [this.#space, this.#words];
+    const space = this.#space;
+    const words = this.#words;
     const { inputs } = space.transitions;
     const messages: PeerMessage[] = [];
     for (const number of words.subarray(space.nodes + 2)) {
@@ -60,7 +62,8 @@ class StateView implements WorldView {
   }
 
   get left(): Readonly<Record<Budget, number>> {
-    const [space, words] = [this.#space, this.#words];
+    const space = this.#space;
+    const words = this.#words;
     return space.offers.all(words[space.nodes + 1]);
   }
 }

@@ -40,7 +40,8 @@ export function findCounterexample(history: readonly Operation[], limit: number)
  */
 function findFirstViolation(history: readonly Operation[], limit: number): Operation {
   const answered = history.filter(isDone).sort((a, b) => returnTimeOf(a) - returnTimeOf(b));
-  let [low, high] = [0, answered.length - 1];
+  let low = 0;
+  let high = answered.length - 1;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (search(historyUntil(history, answered[middle]), { limit }).type === "Stuck") high = middle;

@@ -58,7 +58,8 @@ export class OperationLog<Command, Reply, Query, Answer> {
   /** Records that a client proposes `command`. */
   write({ client, manner, session }: WriteOptions, command: Command): PendingWrite<Reply> {
     const replies: ReceivedReply<Reply>[] = [];
-    const [number, call] = [this.#operations.length + 1, this.#now()];
+    const number = this.#operations.length + 1;
+    const call = this.#now();
     const asked = { type: "Write", number, client, manner, session, command, call, replies } as const;
     const set = (ok: boolean | null, end: number | null) =>
       this.#operations[number - 1] = { ...asked, ok, return: end };
@@ -77,7 +78,8 @@ export class OperationLog<Command, Reply, Query, Answer> {
 
   /** Records that a client reads from `node`. */
   read(client: number, node: NodeId, query: Query): PendingRead<Answer> {
-    const [number, call] = [this.#operations.length + 1, this.#now()];
+    const number = this.#operations.length + 1;
+    const call = this.#now();
     const asked = { type: "Read", number, client, node, query, call } as const;
     const set = (read: Pick<Read<Query, Answer>, "ok" | "return" | "seen">) =>
       this.#operations[number - 1] = { ...asked, ...read };

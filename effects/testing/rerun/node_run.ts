@@ -147,10 +147,12 @@ export class NodeRun {
   }
 
   async #finishDelays(isDue: () => boolean = () => true): Promise<void> {
-    const [{ delays }, { pace }] = [this.#process, this.trial];
+    const { delays } = this.#process;
+    const { pace } = this.trial;
     for (let count = 0, idle = 0; delays.length > 0 && idle < MAX_IDLE_DELAYS && isDue(); count++) {
       if (count === MAX_DELAYS) throw this.#undrivable("it never stops working. Let it rest until its next input.");
-      const [calls, pending] = [pace.calls, delays.length];
+      const calls = pace.calls;
+      const pending = delays.length;
       await this.#call(() => delays.shift()?.finish());
       idle = pace.calls === calls + 1 && delays.length === pending ? idle + 1 : 0;
     }

@@ -79,7 +79,9 @@ function toRandomCommand(request: OperationRequest): KvCommand {
 
 /** Most keys get unique values, which identify the write that a read saw. Key "d" repeats values, which exposes ABA bugs. */
 function randomWrite(random: Random): OperationRequest {
-  const [key, what, value] = [randomKey(random), random.next(), Math.floor(random.next() * 36 ** 5).toString(36)];
+  const key = randomKey(random);
+  const what = random.next();
+  const value = Math.floor(random.next() * 36 ** 5).toString(36);
   if (key === "n") return { op: "incr", key, value: String(Math.floor(what * 10)), expect: null };
   if (key === "d" && what < 0.7) {
     const digit = (): string => String(Math.floor(random.next() * 3));

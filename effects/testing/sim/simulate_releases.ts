@@ -488,7 +488,8 @@ class StoreProgram implements Program {
   #check(process: Process, { ids, user }: Tracked): void {
     if (process.isDead || ids.length === 0) return;
     const { appVersion = 0, invariant, migrate } = this.#releases[process.release];
-    const [key, json] = [`${appVersion} ${ids.length}`, JSON.stringify(user)];
+    const key = `${appVersion} ${ids.length}`;
+    const json = JSON.stringify(user);
     if (!isDeeplyFrozen(user)) return this.#world.failIn(process, "it was given a state that is not frozen.");
     const earlier = this.#states.get(key) ?? json;
     this.#states.set(key, json);

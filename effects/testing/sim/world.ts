@@ -104,9 +104,13 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   get configuration(): Configuration | null {
-    let [newest, applied]: [Configuration | null, number] = [null, -1];
+    let newest: Configuration | null = null;
+    let applied: number = -1;
     for (const { node } of this.up) {
-      if (node !== null && node.applied > applied) [newest, applied] = [node.configuration, node.applied];
+      if (node !== null && node.applied > applied) {
+        newest = node.configuration;
+        applied = node.applied;
+      }
     }
     return newest;
   }

@@ -160,7 +160,8 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
         return bridge === null ? null : { ...event, bridge: bridge.id };
       }
       case "oneWayCuts": {
-        const [from, to] = [await this.find(event.from), await this.find(event.to)];
+        const from = await this.find(event.from);
+        const to = await this.find(event.to);
         return from === null || to === null || from === to ? null : { ...event, from: from.id, to: to.id };
       }
     }

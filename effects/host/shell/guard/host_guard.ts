@@ -57,7 +57,12 @@ export class HostGuard {
     this.#kinds = kinds;
     this.#marker = new Marker(settings, replica, commit, kinds.running);
     const [guard, actions] = guards.startGuard(decodeGuard(O.toNullable(O.tryCatch(() => JSON.parse(text)))), {
-      ...{ id, log, commit, kinds, applied: snapshotIndex(node), skipEntries: [] },
+      id,
+      log,
+      commit,
+      kinds,
+      applied: snapshotIndex(node),
+      skipEntries: [],
       cluster: settings.voters.toSorted((a, b) => a - b).join(),
       choice: readChoice(),
     });
@@ -112,7 +117,8 @@ export class HostGuard {
 
   receive(message: StateMessage, { configuration, id, term }: Node, applied: EntryId): void {
     if (message.type === "StateResponse") return this.#copy?.receive(message);
-    const [{ network, replica }, to] = [this.#parts, message.from];
+    const { network, replica } = this.#parts;
+    const to = message.from;
     if (!guards.takesMarks(this.#guard) || !configuration.members.includes(to) || network.parts.hasTransfer(to)) return;
     network.send({ type: "StateResponse", from: id, to, term, index: applied.index, data: replica.save() });
   }

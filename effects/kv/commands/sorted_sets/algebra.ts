@@ -78,7 +78,9 @@ function combined(operation: SetOperation, stores = false): Handler {
   const name = `z${operation}${stores ? "store" : ""}`;
   return function* (context, args) {
     const sources = yield* sourcesOf(context, stores ? args.slice(1) : args, name);
-    let [weights, aggregate, withScores] = [sources.map(() => 1), sum, false];
+    let weights = sources.map(() => 1);
+    let aggregate = sum;
+    let withScores = false;
     for (let at = sources.length + (stores ? 2 : 1); at < args.length;) {
       const option = keyword(args[at++]);
       if (option === "withscores" && !stores) withScores = true;

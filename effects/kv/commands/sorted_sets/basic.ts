@@ -191,7 +191,8 @@ function blockingPop(end: End): Handler {
 }
 
 function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
-  const [{ keys, isFirst, count }, timeoutMs] = [multiPop(args, "min", "max"), seconds && timeout(seconds)];
+  const { keys, isFirst, count } = multiPop(args, "min", "max");
+  const timeoutMs = seconds && timeout(seconds);
   const zset = yield* context.firstOf(keys, "zset");
   if (zset === undefined) return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs);
   const members = yield* take(zset, isFirst ? "min" : "max", count);

@@ -69,7 +69,9 @@ function range(preset: { kind?: RangeKind; isReversed?: boolean; stores?: boolea
   return function* (context, args) {
     const [key, start, stop, ...words] = preset.stores ? args.slice(1) : args;
     let { kind, isReversed } = preset;
-    let [offset, count, withScores] = [0, -1, false];
+    let offset = 0;
+    let count = -1;
+    let withScores = false;
     parseOptions(words, {
       withscores: !preset.stores && (() => withScores = true),
       limit: (first, length) => [offset, count] = [int(first), int(length)],
@@ -118,11 +120,15 @@ function removeRange(kind: RangeKind): Handler {
 /** Parses the bounds before it looks at the key, so that errors come in Redis' order. */
 function locate(context: Context, kind: RangeKind, [key, min, max]: Args): readonly [Collection, Ranks] {
   if (kind === "rank") {
-    const [start, stop, zset] = [int(min), int(max), context.find(key, "zset")];
+    const start = int(min);
+    const stop = int(max);
+    const zset = context.find(key, "zset");
     return [zset, ranksOf(zset.size, start, stop)];
   }
   const parse = kind === "score" ? scoreBound : lexBound;
-  const [lower, upper, zset] = [parse(min, false), parse(max, true), context.find(key, "zset")];
+  const lower = parse(min, false);
+  const upper = parse(max, true);
+  const zset = context.find(key, "zset");
   if (!zset.exists) return [zset, [0, 0]];
   const from = lower(zset.secondary);
   return [zset, [from, Math.max(from, upper(zset.secondary))]];

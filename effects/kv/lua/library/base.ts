@@ -69,7 +69,8 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
       return args.values.slice(from);
     },
     unpack(args) {
-      const [table, first] = [args.table(1), args.int(2, 1)];
+      const table = args.table(1);
+      const first = args.int(2, 1);
       const length = args.int(3, table.length) - first + 1;
       if (length + args.count > MAX_RESULTS) throw new LuaError("too many results to unpack");
       const values: Value[] = [];
@@ -94,7 +95,9 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
     },
     rawget: (args) => args.table(1).get(args.any(2)),
     rawset(args) {
-      const [table, key, value] = [args.writableTable(1), args.any(2), args.any(3)];
+      const table = args.writableTable(1);
+      const key = args.any(2);
+      const value = args.any(3);
       if (keyError(key) !== undefined) throw new LuaError(keyError(key), 0);
       table.set(key, value);
       return table;
@@ -105,7 +108,8 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
       return value instanceof Table ? value.metatable?.get("__metatable") ?? value.metatable ?? undefined : undefined;
     },
     setmetatable(args) {
-      const [table, metatable] = [args.writableTable(1), args.optional(2)];
+      const table = args.writableTable(1);
+      const metatable = args.optional(2);
       if (args.count < 2 || metatable !== undefined && !(metatable instanceof Table)) {
         throw new BadArgument(2, "nil or table expected");
       }

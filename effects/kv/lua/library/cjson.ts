@@ -129,8 +129,13 @@ function quote(text: string): string {
 }
 
 const PUNCTUATION: Readonly<Record<string, string>> = {
-  ...{ "{": "T_OBJ_BEGIN", "}": "T_OBJ_END", "[": "T_ARR_BEGIN", "]": "T_ARR_END" },
-  ...{ ",": "T_COMMA", ":": "T_COLON", "\0": "T_END" },
+  "{": "T_OBJ_BEGIN",
+  "}": "T_OBJ_END",
+  "[": "T_ARR_BEGIN",
+  "]": "T_ARR_END",
+  ",": "T_COMMA",
+  ":": "T_COLON",
+  "\0": "T_END",
 };
 const SPACE = /[ \t\r\n]*/y;
 const KEYWORD = /true|false|null/y;
@@ -163,7 +168,8 @@ class Parser {
     if (depth > this.options.decodeDepth) {
       throw new LuaError(`Found too many nested data structures (${depth}) at character ${this.#at}`);
     }
-    const [table, end] = [new Table(), isObject ? "T_OBJ_END" : "T_ARR_END"];
+    const table = new Table();
+    const end = isObject ? "T_OBJ_END" : "T_ARR_END";
     if (this.#next() === end) return table;
     for (let i = 1;; i++, this.#next()) {
       table.set(isObject ? this.#key() : i, yield* this.#value(depth + 1));
@@ -182,7 +188,8 @@ class Parser {
 
   #next(): string {
     this.#take(SPACE);
-    [this.#start, this.#scalar] = [this.#at, undefined];
+    this.#start = this.#at;
+    this.#scalar = undefined;
     const first = this.text[this.#at] ?? "\0";
     if (first !== '"' && PUNCTUATION[first] === undefined) return this.#token = this.#literal(first);
     this.#at++;

@@ -73,7 +73,9 @@ function* unpack(data: string, limit: number, offset: number): Task {
     throw new LuaError(`Invalid request to unpack with offset of ${offset} and limit of ${data.length}.`);
   }
   if (offset > data.length) throw new LuaError(`Start offset ${offset} greater than input length ${data.length}.`);
-  const [reader, isWhole, values] = [new Reader(data, offset), limit === 0 && offset === 0, [] as Value[]];
+  const reader = new Reader(data, offset);
+  const isWhole = limit === 0 && offset === 0;
+  const values = [] as Value[];
   while (reader.at < data.length && (isWhole || values.length < limit)) {
     if (values.push(yield* reader.value(0)) > MAX_RESULTS) {
       throw new LuaError("stack overflow (too many return values at once)");

@@ -46,7 +46,8 @@ export const MATH: Library<MathState> = {
     const fraction = Number(state.rand48 >> 17n) % RANDOM_MAX / RANDOM_MAX;
     if (args.count === 0) return fraction;
     if (args.count > 2) throw new LuaError("wrong number of arguments");
-    const [min, max] = [args.count === 2 ? args.int(1) : 1, args.int(args.count)];
+    const min = args.count === 2 ? args.int(1) : 1;
+    const max = args.int(args.count);
     if (min > max) throw new BadArgument(args.count, "interval is empty");
     return Math.floor(fraction * (max - min + 1)) + min;
   },

@@ -36,13 +36,21 @@ const STEP_COST = 10;
 const BYTES_PER_STEP = 1_024;
 
 const sharedWords = Array.from({ length: 1_024 }, () => ({ word: "", bytes: NO_BYTES }));
-const [MAX_SHARED_LENGTH, HASHED_LENGTH] = [64, 8];
+const MAX_SHARED_LENGTH = 64;
+const HASHED_LENGTH = 8;
 /** V8 copies shorter substrings. */
 const MIN_SLICE_LENGTH = 13;
 
 export const REDIS: Library<RedisState> = {
-  ...{ LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 },
-  ...{ REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL },
+  LOG_DEBUG: 0,
+  LOG_VERBOSE: 1,
+  LOG_NOTICE: 2,
+  LOG_WARNING: 3,
+  REPL_NONE: 0,
+  REPL_AOF: 1,
+  REPL_SLAVE: 2,
+  REPL_REPLICA: 2,
+  REPL_ALL,
   REDIS_VERSION,
   REDIS_VERSION_NUM: MAJOR << 16 | MINOR << 8 | PATCH,
   call: (args, state) => call(args, state, true),

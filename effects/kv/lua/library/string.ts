@@ -28,7 +28,8 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
     let next = 0;
     return lua.native(() => {
       while (next <= text.length) {
-        const [start, end] = [next, matcher.matchAt(next)];
+        const start = next;
+        const end = matcher.matchAt(next);
         next = Math.max(end, start + 1);
         if (end >= 0) return matcher.captures(text.slice(start, end));
       }
@@ -42,7 +43,8 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
     upper: (args) => asLatin1(bytesOf(args).map((byte) => byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte)),
     reverse: (args) => asLatin1(bytesOf(args).reverse()),
     rep(args) {
-      const [text, count] = [args.string(1), Math.max(0, args.int(2))];
+      const text = args.string(1);
+      const count = Math.max(0, args.int(2));
       meter.checkLength(text.length * count);
       meter.allocate(text.length * count);
       return text.repeat(count);
@@ -89,7 +91,8 @@ function substring(text: string, first: number, last: number): string {
 }
 
 function find(args: Arguments, withPositions: boolean): Results {
-  const [text, pattern] = [args.string(1), args.scanned(2)];
+  const text = args.string(1);
+  const pattern = args.scanned(2);
   const from = Math.min(Math.max(0, absolute(args.long(3, 1), text) - 1), text.length);
   if (withPositions && (isTruthy(args.optional(4)) || !/^[^\0]*?[\^$*+?.([%-]/.test(pattern))) {
     const at = text.indexOf(pattern, from);
@@ -108,21 +111,27 @@ function find(args: Arguments, withPositions: boolean): Results {
 }
 
 function* substitute(args: Arguments, index: Value): Task {
-  const [text, pattern, replacement] = [args.string(1), args.scanned(2), args.optional(3)];
-  const [max, template] = [args.int(4, text.length + 1), toText(replacement)];
+  const text = args.string(1);
+  const pattern = args.scanned(2);
+  const replacement = args.optional(3);
+  const max = args.int(4, text.length + 1);
+  const template = toText(replacement);
   if (template === undefined && !["function", "table"].includes(typeOf(replacement))) {
     throw new BadArgument(3, "string/function/table expected");
   }
   const isAnchored = pattern[0] === "^";
-  const [matcher, result] = [new Matcher(text, isAnchored ? pattern.slice(1) : pattern), new TextBuilder()];
-  let [count, copied] = [0, 0];
+  const matcher = new Matcher(text, isAnchored ? pattern.slice(1) : pattern);
+  const result = new TextBuilder();
+  let count = 0;
+  let copied = 0;
   for (let at = 0; count < max && at <= (isAnchored ? 0 : text.length); at = Math.max(copied, at + 1)) {
     const end = matcher.matchAt(at);
     if (end < 0) continue;
     const whole = text.slice(at, end);
     const captures = matcher.captures(whole);
     result.add(text.slice(copied, at));
-    [count, copied] = [count + 1, end];
+    count = count + 1;
+    copied = end;
     if (template !== undefined) expand(template, [whole, ...captures], result);
     else {
       const value = yield replacement instanceof Table ? [index, replacement, captures[0]] : [replacement, ...captures];
@@ -197,7 +206,8 @@ function convert(args: Arguments, position: number, { flags, width, precision, t
     return padNumber(signOf(text), text.replace(/^-/, ""), /\d/.test(text));
   }
   if (!/[diouxX]/.test(type)) throw new LuaError(`invalid option '%${type}' to 'format'`);
-  const [isSigned, radix] = ["di".includes(type), type === "o" ? 8 : "xX".includes(type) ? 16 : 10];
+  const isSigned = "di".includes(type);
+  const radix = type === "o" ? 8 : "xX".includes(type) ? 16 : 10;
   const text = (isSigned ? BigInt(args.long(position)) : toUnsignedLong(args.number(position))).toString(radix);
   const digits = text.replace(/^[-0]/, "").padStart(precision ?? 1, "0");
   const base = radix === 16 && text !== "0" ? "0x" : radix === 8 && digits[0] !== "0" ? "0" : "";
@@ -205,14 +215,23 @@ function convert(args: Arguments, position: number, { flags, width, precision, t
 }
 
 /** Special capture lengths. */
-const [OPEN, POSITION] = [-1, -2];
+const OPEN = -1;
+const POSITION = -2;
 const MAX_CAPTURES = 32;
 const MAX_DEPTH = 200;
 
 const CLASSES = new Map(
   Object.entries({
-    ...{ a: /[A-Za-z]/, c: /[^ -~\x80-\xff]/, d: /\d/, l: /[a-z]/, p: /[!-/:-@[-`{-~]/, s: /[\t-\r ]/ },
-    ...{ u: /[A-Z]/, w: /[A-Za-z\d]/, x: /[A-Fa-f\d]/, z: /\0/ },
+    a: /[A-Za-z]/,
+    c: /[^ -~\x80-\xff]/,
+    d: /\d/,
+    l: /[a-z]/,
+    p: /[!-/:-@[-`{-~]/,
+    s: /[\t-\r ]/,
+    u: /[A-Z]/,
+    w: /[A-Za-z\d]/,
+    x: /[A-Fa-f\d]/,
+    z: /\0/,
   }).flatMap(([name, members]) => {
     const has = Array.from({ length: 256 }, (_, code) => members.test(String.fromCharCode(code)));
     return [[name, has], [name.toUpperCase(), has.map((is) => !is)]] as const;
@@ -246,7 +265,8 @@ class Matcher {
   }
 
   #match(at: number, p: number, depth: number): number {
-    const [text, pattern] = [this.#text, this.#pattern];
+    const text = this.#text;
+    const pattern = this.#pattern;
     if (depth++ > MAX_DEPTH) throw new LuaError("pattern too complex");
     while (p < pattern.length && at >= 0) {
       meter.scan(8);
@@ -254,9 +274,13 @@ class Matcher {
       const escaped = symbol === "%" ? pattern[p + 1] : "";
       if (symbol === "(" || symbol === ")") return this.#capture(at, p, depth);
       if (symbol === "$" && p + 1 === pattern.length) return at === text.length ? at : -1;
-      if (escaped === "b") [at, p] = [this.#balanced(at, p + 2), p + 4];
-      else if (escaped >= "0" && escaped <= "9") [at, p] = [this.#backReference(at, Number(escaped)), p + 2];
-      else if (escaped === "f") {
+      if (escaped === "b") {
+        at = this.#balanced(at, p + 2);
+        p = p + 4;
+      } else if (escaped >= "0" && escaped <= "9") {
+        at = this.#backReference(at, Number(escaped));
+        p = p + 2;
+      } else if (escaped === "f") {
         if (pattern[p += 2] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
         const end = this.#itemEnd(p);
         if (this.#accepts(text[at - 1] ?? "\0", p, end) || !this.#accepts(text[at] ?? "\0", p, end)) return -1;

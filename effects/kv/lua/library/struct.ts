@@ -53,7 +53,8 @@ export const STRUCT: Library = {
     return out.text;
   },
   unpack(args) {
-    const [data, values] = [args.string(2), [] as Value[]];
+    const data = args.string(2);
+    const values = [] as Value[];
     let at = args.long(3, 1) - 1;
     if (at < 0) throw new BadArgument(3, "offset must be 1 or greater");
     for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
@@ -86,11 +87,13 @@ export const STRUCT: Library = {
 };
 
 function* fieldsOf(format: string): Generator<Field> {
-  let [isLittleEndian, maxAlignment] = [true, 1];
+  let isLittleEndian = true;
+  let maxAlignment = 1;
   const order = (bytes: string): string => isLittleEndian ? [...bytes].reverse().join("") : bytes;
   for (const [option] of format.matchAll(/[ciI!]\d*|./gs)) {
     meter.execute(20);
-    const [type, given] = [option[0], option.length > 1 ? Number(option.slice(1)) : undefined];
+    const type = option[0];
+    const given = option.length > 1 ? Number(option.slice(1)) : undefined;
     const size = given ?? SIZES[type];
     if (size > 0x7fff_ffff) throw new LuaError("integral size overflow");
     if (type === "<" || type === ">") isLittleEndian = type === "<";

@@ -31,7 +31,9 @@ export const TABLE: Library = {
     return removed;
   },
   concat(args) {
-    const [separator, table, result] = [args.string(2, ""), args.table(1), new TextBuilder()];
+    const separator = args.string(2, "");
+    const table = args.table(1);
+    const result = new TextBuilder();
     for (let i = args.int(3, 1), last = args.int(4, table.length); i <= last; i++) {
       const text = toText(table.get(i));
       if (text === undefined) {
@@ -42,7 +44,8 @@ export const TABLE: Library = {
     return result.text;
   },
   *foreach(args): Task {
-    const [table, visit] = [args.table(1), args.function(2)];
+    const table = args.table(1);
+    const visit = args.function(2);
     for (let entry = table.next(undefined); entry; entry = table.next(entry[0])) {
       const result = yield [visit, ...entry];
       if (result !== undefined) return result;
@@ -50,7 +53,8 @@ export const TABLE: Library = {
     return [];
   },
   *foreachi(args): Task {
-    const [table, visit] = [args.table(1), args.function(2)];
+    const table = args.table(1);
+    const visit = args.function(2);
     for (let i = 1, { length } = table; i <= length; i++) {
       const result = yield [visit, i, table.get(i)];
       if (result !== undefined) return result;
@@ -83,7 +87,8 @@ function* sort(table: Table, order: Value): Task<void> {
     if (high - low === 2) continue;
     const pivot = at(middle);
     swap(middle, high - 1);
-    let [i, j] = [low, high - 1];
+    let i = low;
+    let j = high - 1;
     for (;; swap(i, j)) {
       while (yield* isLess(at(++i), pivot, order)) if (i > high) throw INVALID_ORDER;
       while (yield* isLess(pivot, at(--j), order)) if (j < low) throw INVALID_ORDER;

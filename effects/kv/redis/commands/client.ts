@@ -157,7 +157,8 @@ function matching(words: RespRequest, { client, server }: CommandContext, skipsS
   let found = [...server.clients.values()];
   if (words.length % 2 !== 0) return SYNTAX_ERROR;
   for (let i = 0; i < words.length; i += 2) {
-    const [name, value] = [asLatin1(words[i], 8).toLowerCase(), asLatin1(words[i + 1], 128)];
+    const name = asLatin1(words[i], 8).toLowerCase();
+    const value = asLatin1(words[i + 1], 128);
     const lower = value.toLowerCase();
     if (name === "id") {
       if (!(parseSafe(words[i + 1], 0, value.length) > 0)) return error("ERR client-id should be greater than 0");
@@ -175,7 +176,8 @@ function matching(words: RespRequest, { client, server }: CommandContext, skipsS
 }
 
 function unblock([, , word, reason, extra]: RespRequest, { server }: CommandContext): RespReply {
-  const [id, isError] = [parseSafe(word, 0, word.length), reason !== undefined && isWord(reason, "error")];
+  const id = parseSafe(word, 0, word.length);
+  const isError = reason !== undefined && isWord(reason, "error");
   if (extra !== undefined) return SYNTAX_ERROR;
   if (reason !== undefined && !isError && !isWord(reason, "timeout")) {
     return error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
@@ -212,8 +214,20 @@ function describe(client: Client, now: number): string {
   const states = { P: isSubscribed(client), x: O.isSome(client.transaction), b: client.unblock, r: client.readOnly };
   const flags = Object.entries(states).flatMap(([flag, isSet]) => isSet ? [flag] : []).join("") || "N";
   const fields = {
-    ...{ id, addr, name, age, idle, flags, db: 0, sub: topics.channel.size, psub: topics.pattern.size, cmd },
-    ...{ user: "default", "lib-name": client.library, "lib-ver": client.libraryVersion, resp },
+    id,
+    addr,
+    name,
+    age,
+    idle,
+    flags,
+    db: 0,
+    sub: topics.channel.size,
+    psub: topics.pattern.size,
+    cmd,
+    user: "default",
+    "lib-name": client.library,
+    "lib-ver": client.libraryVersion,
+    resp,
   };
   return `${Object.entries(fields).map((field) => field.join("=")).join(" ")}\n`;
 }

@@ -146,7 +146,17 @@ function raftSection(status: Status): Record<string, string | number> {
   const { cluster, id, incarnation, role, term, first, last, stable, commit, applied, snapshot } = status;
   const { voters, votersOutgoing, learners } = status.configuration;
   return {
-    ...{ cluster, id, incarnation, role, term, first, last, stable, commit, applied, snapshot },
+    cluster,
+    id,
+    incarnation,
+    role,
+    term,
+    first,
+    last,
+    stable,
+    commit,
+    applied,
+    snapshot,
     leader: O.isSome(status.lead) ? status.lead.value : "none",
     vote: O.isSome(status.vote) ? status.vote.value : "none",
     voters: voters.join(","),
@@ -253,7 +263,10 @@ function withReplies(
   return container(
     { name, summary, since, group: "server" },
     Object.entries(subcommands).map(([name, [arity, summary, reply]]) => ({
-      ...{ ...shared, name, arity, summary },
+      ...shared,
+      name,
+      arity,
+      summary,
       interpret: () => answer(reply),
     })),
   );

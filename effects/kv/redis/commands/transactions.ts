@@ -91,7 +91,8 @@ function exec(
     return answer(error("EXECABORT Transaction discarded: DB index is out of range"));
   }
   const commands = found.flatMap(({ spec }) => spec.data ?? []);
-  const [tokens, expected] = [watched.filter((one) => "token" in one), watched.filter((one) => !("token" in one))];
+  const tokens = watched.filter((one) => "token" in one);
+  const expected = watched.filter((one) => !("token" in one));
   const call: Call = {
     ...backend.callOf(requests.filter((_, i) => found[i].spec.data !== undefined), client),
     multi: true,

@@ -53,7 +53,8 @@ interface CheckpointResult {
 
 /** Earlier releases read and overwrite only this part. The result follows it, under a checksum that covers both. */
 const HEAD_BYTES = 32;
-const [RESULT_GENERATION_AT, RESULT_PAGES_AT] = [HEAD_BYTES, HEAD_BYTES + 4];
+const RESULT_GENERATION_AT = HEAD_BYTES;
+const RESULT_PAGES_AT = HEAD_BYTES + 4;
 /** One sector, so that a power failure cannot tear the mark. */
 const MARK_BYTES = 512;
 const RESULT_CHECKSUM_AT = MARK_BYTES - 4;

@@ -44,7 +44,8 @@ export class CheckpointRoom {
 
   /** Commits the open transaction. Throws if the volume cannot take both the transaction and its checkpoint. */
   commit(): void {
-    const [size, needed] = [this.#fileBytes(), this.#databaseBytes()];
+    const size = this.#fileBytes();
+    const needed = this.#databaseBytes();
     const freeBytes = needed > size ? volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity : Infinity;
     if (freeBytes >= needed - size + this.#maxCommitBytes) return this.#database.exec("COMMIT");
     try {

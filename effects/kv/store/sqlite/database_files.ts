@@ -157,7 +157,8 @@ export class DatabaseFiles {
   #record(own: OwnNumbers): void {
     const text = [own.current, own.next, ...own.replaced].slice(0, MAX_RECORDED_NUMBERS).join(" ");
     overwrite(`${this.#folder}/${RECORD}`, new TextEncoder().encode(`${text.padEnd(RECORD_BYTES - 1)}\n`));
-    [this.#own, this.#isSettled] = [own, false];
+    this.#own = own;
+    this.#isSettled = false;
   }
 }
 

@@ -80,7 +80,8 @@ export function countParts(database: DatabaseSync): number {
 
 /** The pending rows in the order in which to write them, or null if there are none. */
 export function readPending(database: DatabaseSync): PendingRow[] | null {
-  const [version, pending] = [factIn(database, "version"), factIn(database, "pending")];
+  const version = factIn(database, "version");
+  const pending = factIn(database, "pending");
   if (version === UNCOMPRESSED_VERSION) {
     const isIntact = isInstance(pending, Uint8Array) && checksum(pending) === factIn(database, "pending checksum");
     if (!isIntact) throw corruptRows();

@@ -140,7 +140,8 @@ class DatabaseWorker {
 
   #open(): Opened {
     this.#database = new WritingConnection(this.#path, this.#cacheBytes);
-    const [records, status] = [this.#database.records(), this.#database.status];
+    const records = this.#database.records();
+    const status = this.#database.status;
     fsyncDirectory(this.#folder); // SQLite does not sync the directory of a new database.
     const wasDiscarded = status.applied === 0 && this.#ownFiles.isDiscarded;
     const wasCorrupt = wasDiscarded || (status.applied === 0 && existsSync(quarantinedPath(this.#folder)));

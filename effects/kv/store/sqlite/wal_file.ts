@@ -25,7 +25,9 @@ export interface DatabaseHeader {
 export function headerOf(path: string): DatabaseHeader | null {
   const view = withFile(path, (read) => read(0, DATABASE_HEADER_BYTES));
   if (view?.getUint32(0) !== DATABASE_MAGIC) return null;
-  const [pageBytes, writeVersion, pageCount] = [view.getUint16(16), view.getUint8(18), view.getUint32(28)];
+  const pageBytes = view.getUint16(16);
+  const writeVersion = view.getUint8(18);
+  const pageCount = view.getUint32(28);
   return { pageBytes, pageCount, generation: generationIn(view), writeVersion, isInWalMode: writeVersion === 2 };
 }
 
@@ -73,7 +75,10 @@ export class WalContents {
   }
 
   #reset(salt: bigint): void {
-    [this.salt, this.bytes, this.pageCount, this.generation] = [salt, 0, 0, null];
+    this.salt = salt;
+    this.bytes = 0;
+    this.pageCount = 0;
+    this.generation = null;
     this.pages.clear();
   }
 
@@ -102,12 +107,15 @@ export class WalContents {
       sum?.add(frame, 0, 8);
       sum?.add(frame, FRAME_HEADER_BYTES, frameBytes);
       if (sum?.matches(frame, 16) === false) return;
-      const [page, pageCount] = [frame.getUint32(0), frame.getUint32(4)];
+      const page = frame.getUint32(0);
+      const pageCount = frame.getUint32(4);
       uncommitted.set(page, at + FRAME_HEADER_BYTES);
       if (page === 1) generation = generationIn(frame, FRAME_HEADER_BYTES);
       if (pageCount === 0) continue; // Only a commit frame holds the database's size.
       if (generation !== null && maxGeneration !== null && isLater(generation, maxGeneration)) return;
-      [this.bytes, this.pageCount, this.generation] = [at + frameBytes, pageCount, generation];
+      this.bytes = at + frameBytes;
+      this.pageCount = pageCount;
+      this.generation = generation;
       for (const [page, offset] of uncommitted) this.pages.set(page, offset);
       uncommitted.clear();
     }
@@ -125,12 +133,14 @@ class WalChecksum {
   }
 
   add(view: DataView, from: number, to: number): void {
-    let [first, second] = [this.#first, this.#second];
+    let first = this.#first;
+    let second = this.#second;
     for (let at = from; at < to; at += 8) {
       first = (first + view.getInt32(at, this.#isLittleEndian) + second) | 0;
       second = (second + view.getInt32(at + 4, this.#isLittleEndian) + first) | 0;
     }
-    [this.#first, this.#second] = [first, second];
+    this.#first = first;
+    this.#second = second;
   }
 
   matches(view: DataView, at: number): boolean {

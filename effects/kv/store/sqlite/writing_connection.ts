@@ -158,7 +158,8 @@ export class WritingConnection {
     if (this.#commitWith(commit, writeRows)) return true;
     if (this.#commitObstacle === "connection") return false;
     const parts = toParts(blocks);
-    const [copyBytes, { growthBytes, stepBytes }] = [sizeOf(parts), this.#measure(blocks, commit.cleared)];
+    const copyBytes = sizeOf(parts);
+    const { growthBytes, stepBytes } = this.#measure(blocks, commit.cleared);
     const copy = { commit, parts, storedParts: 0, roomBytes: roomToFlush({ copyBytes, growthBytes, stepBytes }) };
     // Free pages of the database can hold the copy and the growth, but not the WAL of a step.
     const neededBytes = Math.max(
@@ -230,7 +231,8 @@ export class WritingConnection {
   /** Returns the size of the largest row in `blocks`, and by how much they enlarge the tables. */
   #measure(blocks: Uint8Array<ArrayBuffer>, cleared: readonly number[]): { stepBytes: number; growthBytes: number } {
     const readers: PairReader[] = [];
-    let [stepBytes, growthBytes] = [0, 0];
+    let stepBytes = 0;
+    let growthBytes = 0;
     forEachSorted(blocks, (family, key, value) => {
       const reader = readers[family] ??= new PairReader(this.#database, family);
       const storedLength = cleared.includes(family) ? null : reader.lengthOf(key);
@@ -242,7 +244,8 @@ export class WritingConnection {
   }
 
   #storeNextParts(copy: RowCopy): boolean {
-    const [rest, scratchBytes] = [copy.parts.slice(copy.storedParts), this.#scratchBytes()];
+    const rest = copy.parts.slice(copy.storedParts);
+    const scratchBytes = this.#scratchBytes();
     let bytes = 0;
     const maxCount = rest.filter(({ length }, i) => (bytes += length) <= scratchBytes || i === 0).length;
     return this.#halving(maxCount, (count) => this.#storeParts(copy, count)) || this.#needs(copy.roomBytes);
@@ -253,7 +256,8 @@ export class WritingConnection {
     const store = (): void => storeParts(this.#database, parts, from, from + count);
     if (from + count === parts.length) {
       if (!this.#commitWith(commit, store)) return false;
-      [this.#copy, this.#pending] = [null, readPending(this.#database)];
+      this.#copy = null;
+      this.#pending = readPending(this.#database);
       return true;
     }
     if (!this.#writeWith(store)) return false;
@@ -307,7 +311,8 @@ export class WritingConnection {
       this.#database.exec(`PRAGMA user_version = ${(this.#pragma("user_version") + 1) | 0}`);
       write();
       this.#wal.changed();
-      [this.#commitObstacle, this.#neededBytes] = [null, 0];
+      this.#commitObstacle = null;
+      this.#neededBytes = 0;
       return true;
     } catch (error) {
       this.#commitObstacle = this.#obstacleIn(error);
@@ -327,7 +332,8 @@ export class WritingConnection {
   /** Returns what has kept the checkpoint from completing, or null. The WAL keeps the pages for the next attempt. */
   #checkpoint(): ObstacleCause | null {
     try {
-      const [generation, scratchBytes] = [this.#generation(), this.#scratchBytes()];
+      const generation = this.#generation();
+      const scratchBytes = this.#scratchBytes();
       this.#database.exec(`PRAGMA journal_size_limit = ${Math.min(MAX_IDLE_WAL_BYTES, scratchBytes)}`);
       // The unused end of the WAL may be the only room for the database to grow.
       if (scratchBytes === MIN_SCRATCH_BYTES) this.#wal.trim(generation);
@@ -456,7 +462,8 @@ export class WalGuard {
 
   /** Like `trim`, right after the start. The scan of the constructor has verified checksums, and later ones do not. */
   trimAsScanned(): void {
-    const [{ path }, size] = [this.#wal, Math.max(this.#wal.bytes, WAL_HEADER_BYTES)];
+    const { path } = this.#wal;
+    const size = Math.max(this.#wal.bytes, WAL_HEADER_BYTES);
     const fileBytes = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     if (fileBytes > size) withSpareFiles(() => fs.truncateSync(path, size));
   }

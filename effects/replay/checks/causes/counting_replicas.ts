@@ -94,11 +94,9 @@ export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit):
   const oldAck: Miscount["note"] = ({ from, index, term }) =>
     `node ${node} gets the acknowledgement of index ${index} that node ${from} sent in term ${term}`;
   const covering = old.filter(({ message }) => message.index >= commit);
-  const [isEnough, toSuspect] = [
-    ({ responses }: Miscount): boolean => responses.length >= missing,
-    ({ id, note, responses }: Miscount): Suspect =>
-      suspect(id, true, responses.slice(-missing).map(({ line, message }) => ({ line, note: note(message) }))),
-  ];
+  const isEnough = ({ responses }: Miscount): boolean => responses.length >= missing;
+  const toSuspect = ({ id, note, responses }: Miscount): Suspect =>
+    suspect(id, true, responses.slice(-missing).map(({ line, message }) => ({ line, note: note(message) })));
   const stale = ([
     { id: "old-ack-counted", responses: latestOfEach(covering.filter(isLate)), note: oldAck },
     { id: "match-index-not-reset", responses: latestOfEach(covering.filter(({ at }) => at <= ledBy)), note: oldAck },
@@ -228,7 +226,9 @@ function momentsOf(history: History): readonly { progress: Progress; announced: 
     const acks = ofType(history.receivedBy(leader), "AppendResponse")
       .filter(({ message }) => message.term === term && !isRefusal(message));
     const followers = new Map<NodeId, Progress["followers"][number]>();
-    let [last, firstOwn, next] = [0, Infinity, 0];
+    let last = 0;
+    let firstOwn = Infinity;
+    let next = 0;
     return appends.toSorted((a, b) => a.sentBy - b.sentBy).flatMap((append) => {
       for (; next < acks.length && acks[next].at <= append.sentBy; next++) {
         const { from, index } = acks[next].message;

@@ -63,7 +63,8 @@ export function causesOfDifferentEntries(inquiry: Inquiry<"entries-differ">): re
   const { evidence, facts: { entry, node, previousTerms }, history, isDriven, line, violations } = inquiry;
   const hasRival = violations.some(({ facts }) => facts.kind === "two-leaders" && facts.term === entry.term);
   if (hasRival) return [suspect("earlier-violation", true)];
-  const [first, second] = [history.messageAt(evidence.at(0)?.line), history.messageAt(line, node)];
+  const first = history.messageAt(evidence.at(0)?.line);
+  const second = history.messageAt(line, node);
   const by = Math.max(first?.sentBy ?? -Infinity, second?.sentBy ?? Infinity);
   const misplaced = [
     suspect("wrong-entries-sent", true),

@@ -152,7 +152,8 @@ export class History {
     const trigger = named ?? (at < Infinity ? requests?.last : undefined);
     if (sentAt !== undefined) return { trigger, sentAfter: sentAt, sentBy: sentAt };
     // A response is decided when its request is handled, even if it leaves later.
-    const [sentAfter, sentBy] = [requests?.first.at ?? -Infinity, requests?.last.at ?? at - 1];
+    const sentAfter = requests?.first.at ?? -Infinity;
+    const sentBy = requests?.last.at ?? at - 1;
     const crash = this.knows.hasAllCrashes ? this.latest("crash", message.from, until(at)) : undefined;
     if (crash === undefined) return { trigger, sentAfter, sentBy };
     return isFromEarlierLife

@@ -17,7 +17,8 @@ export function answerInOldTerm(history: History, request: Transit | undefined):
 /** A request of a lower term than `term` to which the node consents in that lower term. */
 export function answerInLowerTerm(history: History, node: NodeId, term: number, span: Span): Transit | undefined {
   return history.receivedBy(node, span).find((request) => {
-    const [{ message }, reply] = [request, history.replyTo(request)];
+    const { message } = request;
+    const reply = history.replyTo(request);
     return !isResponse(message) && hasRealTerm(message) && message.term < term && reply?.isPositive === true &&
       reply.term === message.term;
   });

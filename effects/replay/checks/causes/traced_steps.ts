@@ -13,7 +13,8 @@ export function causesOfStep(kind: UnsafeKind, { after, before, message }: Trace
     case "stale-append-applied":
       return [suspect("old-request-accepted", "proven")];
     case "vote-for-stale-log": {
-      const [own, last] = [lastEntry(before), message.type === "RequestVote" ? message.last : null];
+      const own = lastEntry(before);
+      const last = message.type === "RequestVote" ? message.last : null;
       const isKnown = own !== null && last !== null;
       return [
         suspect("up-to-date-index-first", isKnown && last.term < own.term && last.index >= own.index),

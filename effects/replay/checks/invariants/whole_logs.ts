@@ -24,7 +24,8 @@ export function logWritesAreReported(): Check {
     stepped({ host, before, after }) {
       const { log } = after;
       if (before.log === log) return;
-      const [written, last] = [log.written, log.last];
+      const written = log.written;
+      const last = log.last;
       const end = written.length > 0 ? written[written.length - 1] : log.length > 0 ? before.log.last : log.snapshot;
       if (end.index !== last.index || end.term !== last.term) {
         violated(

@@ -78,7 +78,8 @@ export function checkMessage(
   const explained = violations.map((found): SafetyViolation => {
     const diagnosis = diagnoseViolation(found, { history, violations, quorum: null, isDriven: false, indexOffset: 0 });
     const { facts, rule, section } = found;
-    const [evidence, cause] = [withProof(found, diagnosis.proof), describeDiagnosis(diagnosis)];
+    const evidence = withProof(found, diagnosis.proof);
+    const cause = describeDiagnosis(diagnosis);
     return { line, rule, section, message: describeViolation(facts), evidence, cause };
   });
   return [after, explained];

@@ -143,7 +143,8 @@ export class CommitProof {
     }
     for (const [node, { line, log }] of this.#stated) {
       for (const { data, index, term } of log.slice(log.first, log.lastIndex)) {
-        const [sent, digest] = [entryFacts(termFacts(evidence, term).entries, index), digestOf(data)];
+        const sent = entryFacts(termFacts(evidence, term).entries, index);
+        const digest = digestOf(data);
         if (this.#hasOtherData || data.length === 0 || sent === undefined || !differ(sent.digest, digest)) continue;
         this.#hasOtherData = true;
         const facts = { kind: "entries-differ", node, entry: { index, term }, previousTerms: null } as const;

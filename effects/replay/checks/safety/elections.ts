@@ -137,7 +137,8 @@ export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from
   }
   if (lacksMajority) {
     const voters = counted.length === supporters.length ? null : sets[0].voters;
-    const [quorum, showsCampaign] = [quorumSize(sets[0]), campaign !== null];
+    const quorum = quorumSize(sets[0]);
+    const showsCampaign = campaign !== null;
     violations.push(
       violation(
         line,

@@ -63,7 +63,8 @@ export function withEntryFacts({ blocks, latest, updates }: EntryTable, index: n
 }
 
 function packed({ blocks, latest }: EntryTable): EntryTable {
-  let [number, block] = [-1, copyOf(undefined)];
+  let number = -1;
+  let block = copyOf(undefined);
   for (const [index, facts] of descending(latest)) {
     if (Math.floor(index / BLOCK_SIZE) !== number) {
       number = Math.floor(index / BLOCK_SIZE);

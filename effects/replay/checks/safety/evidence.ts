@@ -209,10 +209,8 @@ export function updateLink(evidence: Evidence, from: NodeId, to: NodeId, change:
 
 /** Adds `request` to a list of {@linkcode LinkFacts}, replacing any request of the same term. */
 export function withRequest<A extends { readonly term: number }>(requests: readonly A[], request: A): readonly A[] {
-  const [higher, lower] = [
-    requests.filter(({ term }) => term > request.term),
-    requests.filter(({ term }) => term < request.term),
-  ];
+  const higher = requests.filter(({ term }) => term > request.term);
+  const lower = requests.filter(({ term }) => term < request.term);
   return [...higher, request, ...lower].slice(0, 2);
 }
 

@@ -375,7 +375,8 @@ function checkLeader(step: TracedStep, report: Report): void {
 
 function checkAppendResponse(step: TracedStep, { from, hint, index, term }: AppendResponse, report: Report): void {
   const { after, before } = step;
-  const [was, is] = [before.match.get(from), after.match.get(from)];
+  const was = before.match.get(from);
+  const is = after.match.get(from);
   if (was === undefined || is === undefined) return;
   if (term < before.term) {
     if (is <= was) return;
@@ -444,7 +445,8 @@ function runReducer(
   if (request.to !== id || request.from === id) return null;
   const fresh = bootstrap({ id, options: DEFAULT_OPTIONS }, [id, request.from]);
   if (E.isLeft(fresh)) return null;
-  const [commit, vote] = [log.snapshot.index, before.vote === 0 ? O.none : O.some(before.vote)];
+  const commit = log.snapshot.index;
+  const vote = before.vote === 0 ? O.none : O.some(before.vote);
   const state = { ...fresh.right, term: before.term, vote, log, commit, applied: commit, stable: log.last.index };
   const entries = "entries" in request ? request.entries : [];
   const plain = entries.map(({ index, term }) => entryAt(proposal(NO_BYTES), index, term));

@@ -30,7 +30,8 @@ export function checkAppend(before: Evidence, message: Append): CheckResult {
     if (entry.term === 0 || entry.index === 0) continue;
     const follows = entry.index === last.index + 1 && (last.term > 0 || last.index === 0);
     const [after, found] = checkEntry(evidence, entry, follows ? last.term : null, message);
-    [evidence, last] = [after, entry];
+    evidence = after;
+    last = entry;
     if (violations.length === 0) violations = found;
   }
   if (prev.index < nodeFacts(evidence, to, term).minPrevIndex) {

@@ -131,7 +131,10 @@ export class Survey {
 
   /** Marks the log as partial. The last reason for the first such line is kept, because a reader's own remark is more exact. */
   markPartial(gap: Gap, line?: number): void {
-    if (this.#gap === null || line === this.#gapLine) [this.#gap, this.#gapLine] = [gap, line ?? 0];
+    if (this.#gap === null || line === this.#gapLine) {
+      this.#gap = gap;
+      this.#gapLine = line ?? 0;
+    }
   }
 
   add(node: NodeId, message: Message, line: number): void {

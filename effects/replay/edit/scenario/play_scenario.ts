@@ -182,7 +182,8 @@ class ScenarioPlayer {
     const isInFlight = (one: Envelope | null | undefined): one is Envelope =>
       one !== null && one !== undefined && !one.waitsFor?.isLost && (!isSelfAddressed(recorded) ||
         (!one.waitsFor?.process.hasCrashed && (isOvertaken || one.action >= (this.#reported.get(link) ?? 0))));
-    const [claimed, spare] = [this.#claimed.get(cause), this.#spare.get(link)];
+    const claimed = this.#claimed.get(cause);
+    const spare = this.#spare.get(link);
     const envelope = isInFlight(claimed) ? claimed : isInFlight(spare) ? spare : null;
     if (envelope === null) return null;
     if (spare !== undefined && spare.action <= envelope.action) this.#spare.delete(link);

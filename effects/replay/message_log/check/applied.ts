@@ -64,7 +64,8 @@ export function checkApplied(
     const { happened, line } = events.get(at);
     if (happened.kind !== "applied") continue;
     const index = happened.applied.index + indexOffset;
-    const [first, second] = [firsts.get(index), { ...happened.applied, index, line, at }];
+    const first = firsts.get(index);
+    const second = { ...happened.applied, index, line, at };
     if (first === undefined) firsts.set(index, second);
     if (first === undefined || found.has(index)) continue;
     const outcome = texts.compare(first, second);
@@ -165,7 +166,8 @@ function historyOf(
   // `fuzz` logs each message before its handler runs.
   for (let i = 0; i < events.length && (i < at || (history.commit === null && driven === undefined)); i++) {
     const event = events.get(i);
-    const [{ line }, message] = [event, peerMessageOf(event)];
+    const { line } = event;
+    const message = peerMessageOf(event);
     // A leader that is partitioned at once shows only in the votes that it gets.
     const isVotedFor = message?.type === "RequestVoteResponse" && message.granted && message.to === node;
     const isLeading = message !== null && "commit" in message && message.from === node;

@@ -48,7 +48,8 @@ const CONTEXT_BYTES = 16;
 /** Such as ``0x3f in `"Zo?"` ``. */
 function describeByte(data: Bytes, offset: number): string {
   const byte = offset < data.length ? `0x${data[offset].toString(16).padStart(2, "0")}` : "no more bytes";
-  const [start, end] = [Math.max(0, offset - CONTEXT_BYTES), offset + CONTEXT_BYTES];
+  const start = Math.max(0, offset - CONTEXT_BYTES);
+  const end = offset + CONTEXT_BYTES;
   const text = new TextDecoder().decode(data.subarray(start, end));
   if (text === "" || /\p{C}/u.test(text)) return byte;
   return `${byte} in \`${start > 0 ? "…" : ""}${text}${end < data.length ? "…" : ""}\``;

@@ -113,7 +113,8 @@ export class ForeignCheck extends RuleCheck {
       COMPLETE_LOG_RULES.includes(rule) &&
       (isNear || (DURABILITY_RULES.includes(rule) && evidence.some(({ line }) => line < seam.line)));
     if (!found.every(isExplained)) return false;
-    const [[excused], { describeLine }] = [found, this.options];
+    const [excused] = found;
+    const { describeLine } = this.options;
     this.omit(
       `Lines may be lost before ${describeLine(seam.line)}, as copytruncate can cause. Otherwise ` +
         `${describeLine(excused.line)} would break the rule ${excused.rule}: ${describeViolation(excused.facts)}. ` +

@@ -53,9 +53,11 @@ export class Majorities {
     this.lastVoters = lastStated ?? (assumed?.hasChanges ? null : [...survey.nodes].sort((a, b) => a - b));
     if (isRecorded) return;
     if (stated === null && !survey.isBootstrapped) {
-      [this.gap, this.#isOff] = [{ kind: "earlierMembership" }, true];
+      this.gap = { kind: "earlierMembership" };
+      this.#isOff = true;
     } else if (changeLine !== null && (stated?.size ?? 0) < 2 && (last?.line ?? 0) < changeLine) {
-      [this.gap, this.#endLine] = [{ kind: "membershipChange", line: changeLine }, changeLine];
+      this.gap = { kind: "membershipChange", line: changeLine };
+      this.#endLine = changeLine;
     }
   }
 

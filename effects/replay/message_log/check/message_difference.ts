@@ -29,7 +29,8 @@ export function explainDifference(logged: PeerMessage, sent: PeerMessage | undef
 
 /** Whether one of two responses of a term accepts, and the other refuses. */
 export function isOppositeAnswer(logged: PeerMessage, sent: PeerMessage): boolean {
-  const [said, expected] = [paperFields(logged), paperFields(sent)];
+  const said = paperFields(logged);
+  const expected = paperFields(sent);
   return logged.term === sent.term && (said.success !== expected.success || said.voteGranted !== expected.voteGranted);
 }
 

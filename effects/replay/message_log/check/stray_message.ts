@@ -135,7 +135,8 @@ function entryDifferences(sent: readonly Entry[], received: readonly Entry[]): r
   if (sent.length !== received.length) return differencesOf(sent.length, received.length, "entries.length");
   const i = sent.findIndex((entry, i) => !isSameEntry(entry, received[i]) || entry.size !== received[i].size);
   if (i < 0) return [];
-  const [expected, actual] = [sent[i], received[i]];
+  const expected = sent[i];
+  const actual = received[i];
   // The size follows from the data, so the data comes first.
   if (!isSameEntry(expected, { ...expected, data: actual.data })) {
     return [{ path: `entries[${i}].data`, expected, actual, data: { sent: expected.data, received: actual.data } }];

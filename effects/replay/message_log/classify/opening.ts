@@ -90,7 +90,10 @@ class OpeningReader {
       return false;
     }
     if (text.trim() === "" && interruption?.isCertain !== true) return true;
-    if (this.kind === "empty") [this.beginsWithinLine, this.#listsNodes] = [isEndOfObject(text), isHeaderLine(text)];
+    if (this.kind === "empty") {
+      this.beginsWithinLine = isEndOfObject(text);
+      this.#listsNodes = isHeaderLine(text);
+    }
     const header = text.startsWith("{") && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (header < 0 && !isRecordedStep(text)) return this.#takeOther(line);
     const isAtStart = header === 0 && !this.beginsWithinLine;
@@ -106,7 +109,8 @@ class OpeningReader {
     if (node !== undefined) this.nodes.add(Number(node));
     // A header has only its collector's time, and that clock may differ from the host's.
     if (node !== undefined && this.at === null) {
-      [this.at, this.clock] = [time === undefined ? at : Number(time), source];
+      this.at = time === undefined ? at : Number(time);
+      this.clock = source;
     }
     return this.nodes.size === 0 || ++this.#steps < OPENING_STEPS;
   }
@@ -116,7 +120,8 @@ class OpeningReader {
     this.#hasNodesField ||= NODES_FIELD.test(line.text);
     const isHeader = EMBEDDED_HEADER.test(line.text) || (this.#hasNodesField && DISK_FIELD.test(line.text));
     if ((events.length > 0 && this.#foreign.messages > 0) || isHeader) {
-      [this.kind, this.at] = [this.#listsNodes ? "header" : "foreign", events.at(0)?.at ?? null];
+      this.kind = this.#listsNodes ? "header" : "foreign";
+      this.at = events.at(0)?.at ?? null;
       return false;
     }
     if (this.kind !== "damaged") this.kind = events.some(isDamagedMessage) ? "damaged" : "text";

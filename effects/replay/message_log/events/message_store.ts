@@ -203,7 +203,8 @@ export class MessageStore {
 
   /** Returns `like` with the fields at `address`. */
   read(like: Message, address: number): Message {
-    const [chunk, offset] = [Math.floor(address / CHUNK_BYTES), address % CHUNK_BYTES];
+    const chunk = Math.floor(address / CHUNK_BYTES);
+    const offset = address % CHUNK_BYTES;
     // Ticks are the most frequent, and every pass reads them.
     if (like.type === "Tick") return { type: "Tick", random: this.#views[chunk].getFloat64(offset, true) };
     // A message without fields, such as `Campaign`, may lie past the last chunk.

@@ -76,7 +76,10 @@ class RecentMessages {
     const known = this.#newer.get(key);
     if (known !== undefined) return known;
     const copies = this.#older.get(key) ?? { isKnown: false, dataDigest: 0, sent: 0, delivered: 0 };
-    if (this.#newer.size === REMEMBERED_MESSAGES) [this.#older, this.#newer] = [this.#newer, new Map()];
+    if (this.#newer.size === REMEMBERED_MESSAGES) {
+      this.#older = this.#newer;
+      this.#newer = new Map();
+    }
     this.#newer.set(key, copies);
     return copies;
   }

@@ -71,7 +71,8 @@ function movesForward(streams: readonly Events[]): boolean {
   };
   const isCall = (event: LogEvent): boolean => handlerReplyOf(event)?.isOnSameLine === true;
   return streams.slice(1).every((events, i) => {
-    const [before, after] = [stageOf(streams[i].findLast(isCall)), stageOf(events.find(isCall))];
+    const before = stageOf(streams[i].findLast(isCall));
+    const after = stageOf(events.find(isCall));
     // Only the votes of one election may come in any order.
     return before < after || (before === after && after % 2 === 0);
   });
@@ -107,7 +108,8 @@ function mergeOrder(streams: readonly Events[]): Order {
   const causes = new Causes(streams);
   let total = 0;
   const cursors = streams.map((events): Cursor => {
-    const [head, offset] = [events.at(0), (total += events.length) - events.length];
+    const head = events.at(0);
+    const offset = (total += events.length) - events.length;
     return { events, offset, next: 0, head, at: head?.at ?? -Infinity };
   });
   const owners = new Map<NodeId, Cursor>();
@@ -273,7 +275,8 @@ interface Overview {
 }
 
 function overviewOf(events: Events): Overview {
-  const [firstIndexes, voters] = [new Map<number, number>(), new Map<NodeId, Set<NodeId>>()];
+  const firstIndexes = new Map<number, number>();
+  const voters = new Map<NodeId, Set<NodeId>>();
   const messages = events.map(peerMessageOf).filter((message) => message !== null);
   const requests = new Map<string, number[]>();
   const campaigns = messages.filter((one) => one.type === "RequestVote");

@@ -80,7 +80,8 @@ export class HoleFinder {
   readonly #symptoms = new Map<ProcessLog, Map<string | undefined, Symptom>>();
 
   started(log: ProcessLog, position: number, node: Node): void {
-    const [known, line] = [this.#lives.get(node.id), this.#advance(log, position)];
+    const known = this.#lives.get(node.id);
+    const line = this.#advance(log, position);
     const watchers = [
       new WrongReports(),
       new Membership(),
@@ -97,7 +98,8 @@ export class HoleFinder {
   /** `isSenderKnown` means that the step's input is compared with the log of the peer that sent it. */
   stepped(log: ProcessLog, position: number, step: LogStep, isSenderKnown: boolean): void {
     const { after: { id }, message: { type } } = step;
-    const [life, line] = [this.#lives.get(id), this.#advance(log, position)];
+    const life = this.#lives.get(id);
+    const line = this.#advance(log, position);
     if (life === undefined) return;
     life.maxIndex = Math.max(life.maxIndex, step.before.log.lastIndex);
     for (const watcher of life.watchers) watcher.stepped({ ...step, line });
@@ -164,7 +166,8 @@ export class HoleFinder {
 function symptomOf({ mistake, quotes, since }: Finding, logs: readonly ProcessLog[]): Symptom {
   const lines = quotes.map(([line]) => line - 1).filter((line) => line >= 0);
   const log = logs[Math.floor(lines[0] / MAX_POSITIONS)];
-  const [first, last] = [lines[0] % MAX_POSITIONS, lines[lines.length - 1] % MAX_POSITIONS];
+  const first = lines[0] % MAX_POSITIONS;
+  const last = lines[lines.length - 1] % MAX_POSITIONS;
   const symptom = { log, text: describeMistake(mistake), kind: mistake.kind };
   if (since !== undefined) return { ...symptom, from: first + 1, to: Math.min(last, first + reportEventsIn(log)) };
   // A lost `Persisted` holds back every `Apply` until the next one.

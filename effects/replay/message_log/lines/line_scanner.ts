@@ -146,7 +146,8 @@ export class LineScanner {
   }
 
   #takeQuoted(text: string, quoting: Unquote, saved: SavedLine, depth: number): void {
-    const [known, earlier] = [this.#intactLines, this.#fragments.get(saved.source)];
+    const known = this.#intactLines;
+    const earlier = this.#fragments.get(saved.source);
     for (const line of quoting(text)) this.#scan(line, saved, depth + 1);
     if (depth === 0 && this.#intactLines > known) this.quoting = quoting;
     // A cell or an element may have ended an applied command early.

@@ -29,7 +29,8 @@ export class RepeatedLines {
 
   push(raw: string): void {
     if (this.#tail.length === 0) return this.#pass(raw);
-    const [tail, count] = [this.#tail, this.#held.push(raw)];
+    const tail = this.#tail;
+    const count = this.#held.push(raw);
     this.#starts = count === 1
       ? positionsOf(raw, tail)
       : this.#starts.filter((start) => tail[start + count - 1] === raw);
@@ -50,7 +51,9 @@ export class RepeatedLines {
 
   #pass(raw: string): void {
     if (this.#newer.length === MAX_LINES || this.#newerChars > MAX_CHARS) {
-      [this.#older, this.#newer, this.#newerChars] = [this.#newer, [], 0];
+      this.#older = this.#newer;
+      this.#newer = [];
+      this.#newerChars = 0;
     }
     this.#newer.push(raw);
     this.#newerChars += raw.length;

@@ -90,7 +90,9 @@ export class LineRestorer {
     if (isLoss) this.#split.clear();
     for (const split of this.#split.values()) split.seam ??= "open";
     this.#wrapped.push((isLoss ? lossAt : seamAt)(plainLine("", this.line + 1), cause));
-    [this.#previous, this.#isInArray, this.#isAtSeam] = ["", false, true];
+    this.#previous = "";
+    this.#isInArray = false;
+    this.#isAtSeam = true;
   }
 
   push(raw: string): void {

@@ -170,7 +170,11 @@ export function* parseNative(
   if (suspects.size > 0 && !cutLines.some((line) => suspects.has(line))) yield* log.read(() => true, true);
   const { events } = packer;
   return [...sources.values()].map(({ positions, reader }, i) => ({
-    ...{ log, choice, reader, lines, isInterleaved: false },
+    log,
+    choice,
+    reader,
+    lines,
+    isInterleaved: false,
     output: i === 0 ? output : new TestReader(reader, names),
     events: positions === null ? events : events.select(positions),
     losses: [...new Set([...i === 0 ? losses : [], ...reader.interruptions.filter(({ isCertain }) => isCertain)])],

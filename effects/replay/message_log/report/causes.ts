@@ -47,7 +47,8 @@ export function withCauses(findings: Findings, observed: readonly Transit[] = []
     for (const found of violations) {
       const position = positionOf(events, found.line);
       if (history === null || position < start || position >= end) {
-        [start, end] = [Math.max(0, position - window), Math.min(events.length, position + window)];
+        start = Math.max(0, position - window);
+        end = Math.min(events.length, position + window);
         history = historyOf(findings, group, start, end, observed);
       }
       const suspects = suspectsOf(found, {
@@ -102,7 +103,8 @@ function causesWithStray(stray: StrayMessage, line: number, others: readonly Sus
   if (mayBeLost) return line < stray.line ? others : [unknown, ...others];
   // The check infers the nodes' first entries from all messages, so even a later one can mislead it.
   if (line < stray.line) return [unknown, ...others];
-  const [changed, foreign] = [suspect("message-changed", true), suspect("other-cluster", true)];
+  const changed = suspect("message-changed", true);
+  const foreign = suspect("other-cluster", true);
   // An altered message replaces its original, whereas that of another cluster arrives in addition.
   return original === null ? [foreign, changed] : original.isLikely ? [changed, foreign] : [unknown];
 }

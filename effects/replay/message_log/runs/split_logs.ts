@@ -33,7 +33,8 @@ export function splitLogs(logs: readonly ProcessLog[], runAt: RunAt, hooks: Join
   // A node may apply stored commands before its first step, and those lines then follow an earlier test's recorder.
   const statements = groupBy(parts.filter(({ starts }) => starts.size === 0), ({ run }) => run);
   return parts.filter(({ starts }) => starts.size > 0).map((part) => {
-    const [recorder, more] = [recorders.get(part), statements.get(part.run)?.splice(0) ?? []];
+    const recorder = recorders.get(part);
+    const more = statements.get(part.run)?.splice(0) ?? [];
     const events = more.length === 0 ? part.events : LazyList.concat([part, ...more].map(({ events }) => events));
     return { ...part, events, ...recorder && { recorder } };
   });

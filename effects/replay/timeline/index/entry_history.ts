@@ -80,7 +80,8 @@ class HistoryCollector implements IndexHistory {
 
   step(step: TimelineStep, before: Node, after: Node): void {
     this.#noteRestart(step, before);
-    const [had, has] = [this.#entryIn(before), this.#entryIn(after)];
+    const had = this.#entryIn(before);
+    const has = this.#entryIn(after);
     this.#last.set(step.node, { run: step.run, entry: has });
     if (had !== null && (has === null || has.term !== had.term) && !this.#isCompacted(after)) this.#replace(step, had);
     if (has !== null && (had === null || had.term !== has.term)) this.#write(step, has, before);

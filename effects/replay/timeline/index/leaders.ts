@@ -132,7 +132,8 @@ function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): read
   const changes: LeaderChange[] = [];
   const reasons = moveReasonsByTerm(timeline);
   for (const sighting of sightings.toSorted((a, b) => firstStepOf(a) - firstStepOf(b))) {
-    const [{ leader, run, term }, previous] = [sighting, changes.at(-1)];
+    const { leader, run, term } = sighting;
+    const previous = changes.at(-1);
     if (run.first === 0 || term <= (previous?.term ?? 0)) continue;
     const campaign = requested.find((change) => change.node === leader && change.term === term);
     const request = campaign === undefined ? null : takeoverRequestAt(timeline, campaign.step);

@@ -101,7 +101,8 @@ class ReadTracker {
   #isOver(number: number): boolean {
     const timeline = this.#timeline;
     const { message, outbox } = timeline.step(number);
-    const [before, after] = [timeline.before(number), timeline.after(number)];
+    const before = timeline.before(number);
+    const after = timeline.after(number);
     this.#noteHeartbeats(number, after);
     const answers = message.type === "HeartbeatResponse" && message.term === before.term && O.isSome(message.read);
     if (this.#position !== null && answers && message.read.value >= this.#position) {

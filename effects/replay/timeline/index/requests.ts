@@ -97,7 +97,8 @@ function outcomeAt(timeline: Timeline, end: RouteEnd): ProposalOutcome {
   const { message, outbox } = timeline.step(end.step);
   const ticket = message.type === "Propose" ? message.ticket : null;
   const rejections = outbox.filter((effect) => effect.type === "Rejected");
-  const [first, { log, term }] = [timeline.before(end.step).log.last.index + 1, timeline.after(end.step)];
+  const first = timeline.before(end.step).log.last.index + 1;
+  const { log, term } = timeline.after(end.step);
   return {
     ...end,
     appended: log.last.index >= first ? { first, term } : null,

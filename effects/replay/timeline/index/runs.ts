@@ -123,7 +123,8 @@ function uptimeOf(timeline: TimelineOutline, run: TimelineRun): Uptime {
   const gaps: (Span & StepRange)[] = [];
   let first = run.first;
   for (const last of stepsWhere(timeline, run)) {
-    const [from, to] = [timeAt(timeline, first), timeAt(timeline, last)];
+    const from = timeAt(timeline, first);
+    const to = timeAt(timeline, last);
     if (to - from >= THRESHOLDS.lateTickMs) gaps.push({ from, to, first, last });
     first = last;
   }

@@ -48,7 +48,8 @@ export interface StepFilter extends Partial<StepRange> {
 /** Yields the numbers of the steps that match `filter`. */
 export function* stepsWhere({ columns, length, nodes }: TimelineOutline, filter: StepFilter): Generator<number> {
   const { backwards = false, marks } = filter;
-  const [first, last] = [Math.max(filter.first ?? 1, 1), Math.min(filter.last ?? length, length)];
+  const first = Math.max(filter.first ?? 1, 1);
+  const last = Math.min(filter.last ?? length, length);
   const lane = filter.node === undefined ? undefined : nodes.indexOf(filter.node);
   const tags = filter.types?.map((type) => MESSAGE_TYPES.code(type));
   const role = filter.role && ROLE_NAMES.code(filter.role);

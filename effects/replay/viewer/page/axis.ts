@@ -46,7 +46,8 @@ export function buildAxis(branch: Pick<Branch, "columns" | "length">, wanted: Ax
     };
   }
   const places = spreadEqualTimes(columns.at, length);
-  const [first, last] = [places[0], places[length - 1]];
+  const first = places[0];
+  const last = places[length - 1];
   const margin = Math.max(MIN_SPAN_MS, MARGIN_FRACTION * (last - first));
   const medianDelay = medianDelayOf(columns, places);
   return { scale: "time", from: first - margin, to: last + margin, minSpan: MIN_SPAN_MS, places, medianDelay };

@@ -70,7 +70,8 @@ class Painter {
     const canvas = this.#canvas;
     const { clientWidth: width, clientHeight: height } = canvas;
     const scale = globalThis.devicePixelRatio ?? 1;
-    const [w, h] = [Math.round(width * scale), Math.round(height * scale)];
+    const w = Math.round(width * scale);
+    const h = Math.round(height * scale);
     if (canvas.width !== w || canvas.height !== h) {
       canvas.width = w;
       canvas.height = h;

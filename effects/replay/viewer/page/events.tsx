@@ -127,7 +127,8 @@ function moveSelection(event: KeyboardEvent): void {
 /** Scrolls the minimum distance that makes a row visible. */
 function scrollToRow(list: HTMLElement, at: number): void {
   if (at < 0) return;
-  const [top, bottom] = [ROW_HEIGHT * at, ROW_HEIGHT * (at + 1)];
+  const top = ROW_HEIGHT * at;
+  const bottom = ROW_HEIGHT * (at + 1);
   if (list.scrollTop > top) list.scrollTop = top;
   else if (list.scrollTop + list.clientHeight < bottom) list.scrollTop = bottom - list.clientHeight;
 }

@@ -19,7 +19,8 @@ const HALF_HEIGHT = 15;
 export function drawSpans(canvas: LaneCanvas, spans: readonly Span[]): void {
   const { colours, context, size, y } = canvas;
   for (const { from, isChosen, lanes, to } of spans) {
-    const [left, right] = [Math.max(canvas.xAt(from), -50), Math.min(canvas.xAt(to), size.width + 50)];
+    const left = Math.max(canvas.xAt(from), -50);
+    const right = Math.min(canvas.xAt(to), size.width + 50);
     if (right < 0 || left > size.width) continue;
     const width = Math.max(MIN_WIDTH, right - left);
     for (const lane of lanes) {

@@ -64,9 +64,11 @@ const LOOKAHEAD_STEPS = 400;
 /** Below this many pixels per step, arrows are thinned out and drawn without heads. */
 const MIN_STEP_WIDTH_FOR_HEADS = 3;
 /** The minimum spacing in pixels between arrows on one link, when zoomed in and out. */
-const [SPACING, WIDE_SPACING] = [3, 9];
+const SPACING = 3;
+const WIDE_SPACING = 9;
 /** A message is slow if it takes this multiple of the median and spans this many pixels. */
-const [SLOW_FACTOR, MIN_SLOW_WIDTH] = [5, 40];
+const SLOW_FACTOR = 5;
+const MIN_SLOW_WIDTH = 40;
 /** The length in pixels of the stub drawn for a slow message, whose full arrow would cross other lanes. */
 const STUB_LENGTH = 16;
 
@@ -74,14 +76,16 @@ const STUB_LENGTH = 16;
 function drawArrows(canvas: LaneCanvas): void {
   const { colours, context, first, lanes: { axis, columns, length, nodes }, last, perStep, scale } = canvas;
   const to = Math.min(length, last + LOOKAHEAD_STEPS);
-  const [lines, late] = [new Path2D(), new Path2D()];
+  const lines = new Path2D();
+  const late = new Path2D();
   const [heads, lateHeads] = perStep < MIN_STEP_WIDTH_FOR_HEADS ? [null, null] : [new Path2D(), new Path2D()];
   const apart = perStep < MIN_STEP_WIDTH_FOR_HEADS ? WIDE_SPACING : SPACING;
   const drawn = new Float64Array(nodes.length * nodes.length).fill(-Infinity);
   for (let number = first; number <= to; number++) {
     if (!canvas.isSampled(number)) continue;
     const cause = columns.cause[number - 1];
-    const [sender, receiver] = [columns.node[cause - 1], columns.node[number - 1]];
+    const sender = columns.node[cause - 1];
+    const receiver = columns.node[number - 1];
     if (cause === 0 || cause > last || sender === receiver) continue;
     const way = sender * nodes.length + receiver;
     const x = canvas.x(number);
@@ -90,7 +94,8 @@ function drawArrows(canvas: LaneCanvas): void {
     const took = stepPosition(axis, number) - stepPosition(axis, cause);
     const isSlow = took > SLOW_FACTOR * axis.medianDelay && took * scale > MIN_SLOW_WIDTH;
     const isOne = isSlow || isLate(columns, number);
-    const [above, below] = [canvas.y[sender], canvas.y[receiver]];
+    const above = canvas.y[sender];
+    const below = canvas.y[receiver];
     const from = isSlow
       ? { x: x - STUB_LENGTH, y: below + STUB_LENGTH * Math.sign(above - below) }
       : { x: canvas.x(cause), y: above };
@@ -113,7 +118,8 @@ function drawArrows(canvas: LaneCanvas): void {
 // Draws the axis labels and grid lines.
 
 /** The width in pixels of a label, and of each extra decimal. */
-const [LABEL_WIDTH, DIGIT_WIDTH] = [78, 9];
+const LABEL_WIDTH = 78;
+const DIGIT_WIDTH = 9;
 /** Round label intervals in milliseconds. */
 const LABEL_INTERVALS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500]
   .concat([1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 43_200].map((s) => 1_000 * s));
@@ -180,7 +186,8 @@ function drawLines(canvas: LaneCanvas): void {
   const { first, lanes: { length, nodes, pieces }, last, size } = canvas;
   const end = Math.min(canvas.x(length), size.width);
   nodes.forEach((_, lane) => {
-    const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
+    const starts = pieces.starts[lane];
+    const roles = pieces.roles[lane];
     for (let piece = spanIndexAt(starts, first - 1); piece < starts.length && starts[piece] <= last; piece++) {
       const to = piece + 1 < starts.length ? Math.min(canvas.x(starts[piece + 1]), end) : end;
       drawLine(canvas, lane, canvas.x(starts[piece]), to, roles[piece]);
@@ -215,7 +222,8 @@ function drawLine(canvas: LaneCanvas, lane: number, from: number, to: number, ro
 /** Draws a stalled period as an outline. */
 function drawStall(canvas: LaneCanvas, lane: number, before: number, after: number): void {
   const { colours, context, y } = canvas;
-  const [from, to] = [Math.max(canvas.x(before) + 3, 0), Math.min(canvas.x(after) - 3, canvas.size.width + 9)];
+  const from = Math.max(canvas.x(before) + 3, 0);
+  const to = Math.min(canvas.x(after) - 3, canvas.size.width + 9);
   if (to - from < 2) return;
   const half = THICKNESS[canvas.role(lane, before)] / 2;
   context.fillStyle = colours.paper;
@@ -266,7 +274,8 @@ function drawSelection(canvas: LaneCanvas, { now, selected, sent }: Selection): 
   context.beginPath();
   context.arc(x, y, 8, 0, 2 * Math.PI);
   context.stroke();
-  const [lines, heads] = [new Path2D(), new Path2D()];
+  const lines = new Path2D();
+  const heads = new Path2D();
   const cause = columns.cause[selected - 1];
   if (cause > 0 && columns.node[cause - 1] !== columns.node[selected - 1]) {
     addArrow(lines, heads, { x: canvas.x(cause), y: canvas.yOfStep(cause) }, { x, y });
@@ -287,7 +296,8 @@ function drawSent(
   heads: Path2D,
 ): void {
   const { colours, context, lanes: { nodes }, y } = canvas;
-  const [lost, crosses] = [new Path2D(), new Path2D()];
+  const lost = new Path2D();
+  const crosses = new Path2D();
   for (const { fate, ignored, received, to } of sent) {
     const arrived = ignored?.step ?? received;
     const lane = nodes.indexOf(to);
@@ -315,7 +325,8 @@ const LEADER = 3;
 /** Marks that sampling never skips. */
 const ALWAYS_DRAWN_MARKS = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
 /** The minimum spacing in pixels between labels, and between crosses. */
-const [LABEL_SPACING, CROSS_SPACING] = [64, 14];
+const LABEL_SPACING = 64;
+const CROSS_SPACING = 14;
 
 /** Draws the steps, with one path per style. Overlapping steps are drawn once. */
 function drawSteps(canvas: LaneCanvas): void {
@@ -328,7 +339,8 @@ function drawSteps(canvas: LaneCanvas): void {
     const marks = columns.marks[number - 1];
     if ((marks & ALWAYS_DRAWN_MARKS) === 0 && !canvas.isSampled(number)) continue;
     const lane = columns.node[number - 1];
-    const [x, y] = [canvas.x(number), canvas.y[lane]];
+    const x = canvas.x(number);
+    const y = canvas.y[lane];
     if ((marks & MARKS.role) !== 0) roleChanges.push(number);
     if ((marks & (MARKS.fault | MARKS.rejected)) !== 0 && isFree(0, lane, x, CROSS_SPACING)) {
       addCross(refused, x, y - 11, 3);
@@ -375,7 +387,9 @@ function drawRoleChanges(canvas: LaneCanvas, roleChanges: readonly number[]): vo
   context.textAlign = "center";
   context.textBaseline = "alphabetic";
   for (const number of roleChanges) {
-    const [x, y, role] = [canvas.x(number), canvas.yOfStep(number), columns.role[number - 1]];
+    const x = canvas.x(number);
+    const y = canvas.yOfStep(number);
+    const role = columns.role[number - 1];
     if (x < MARGIN_LEFT || x > width) continue;
     drawShape(canvas, role, x, y, 6);
     if (role !== LEADER || x - labelled < LABEL_SPACING) continue;

@@ -72,7 +72,8 @@ function drawMinimap(
   const x = (number: number): number => positionToX(stepPosition(axis, number), axis, width);
   const row = (height - MARK_STRIP_HEIGHT) / Math.max(1, nodes.length);
   nodes.forEach((_, lane) => {
-    const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
+    const starts = pieces.starts[lane];
+    const roles = pieces.roles[lane];
     const middle = 1 + (lane + 0.5) * row;
     // Draw thicker lines last, so that a short campaign stays visible.
     for (const role of [0, 1, 2, 3]) {
@@ -80,7 +81,8 @@ function drawMinimap(
       const thick = Math.max(1, THICKNESS_BY_ROLE[role] * row);
       roles.forEach((is, i) => {
         if (is !== role) return;
-        const [from, to] = [x(starts[i]), x(starts[i + 1] ?? length)];
+        const from = x(starts[i]);
+        const to = x(starts[i + 1] ?? length);
         context.fillRect(from, middle - thick / 2, Math.max(1, to - from), thick);
       });
     }
@@ -127,7 +129,8 @@ function drawViewport(
   colours: Palette,
 ): void {
   context.clearRect(0, 0, width, height);
-  const [from, to] = [positionToX(view.from, axis, width), positionToX(view.to, axis, width)];
+  const from = positionToX(view.from, axis, width);
+  const to = positionToX(view.to, axis, width);
   context.fillStyle = colours.ink;
   context.globalAlpha = 0.07;
   context.fillRect(from, 1, Math.max(3, to - from), height - 2);

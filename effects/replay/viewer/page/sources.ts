@@ -35,7 +35,8 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
   );
   if (sources.length > 1 && sources.every(({ format }) => format === "log")) {
     const segments = files.map(({ name }, i) => `${i}/${encodeURIComponent(name)}`);
-    const [name, bytes] = [files.map(({ name }) => name).join(", "), files.reduce((sum, { size }) => sum + size, 0)];
+    const name = files.map(({ name }) => name).join(", ");
+    const bytes = files.reduce((sum, { size }) => sum + size, 0);
     return { sources: [{ name, format: "log", segments, bytes }], live: false };
   }
   if (sources.length > 1 && sources.some(({ format }) => format === "log" || format === "etcd")) {

@@ -30,7 +30,8 @@ const tooltip = signal<Tooltip | null>(null);
 /** The hit radius for steps, in pixels. */
 const HIT_RADIUS = 14;
 /** The height in pixels of one lane, and of both margins together. */
-const [LANE_HEIGHT, VERTICAL_MARGINS] = [44, 50];
+const LANE_HEIGHT = 44;
+const VERTICAL_MARGINS = 50;
 
 export function LanesView(): JSX.Element {
   const below = useCanvas((context, size) => {
@@ -126,11 +127,15 @@ function stepNearPointer(event: PointerEvent, canvas: HTMLCanvasElement, any: bo
 }
 
 function nearestMatchingStep(axis: Axis, place: number, reach: number, isMeant: (number: number) => boolean): number {
-  let [best, distance] = [0, Infinity];
+  let best = 0;
+  let distance = Infinity;
   const last = stepAt(axis, place + reach);
   for (let number = Math.max(1, stepAt(axis, place - reach)); number <= last; number++) {
     const away = Math.abs(stepPosition(axis, number) - place);
-    if (away < distance && isMeant(number)) [best, distance] = [number, away];
+    if (away < distance && isMeant(number)) {
+      best = number;
+      distance = away;
+    }
   }
   return best;
 }
@@ -210,7 +215,8 @@ function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, w
   if (branch === null || number === 0) return null;
   const { columns, names } = branch;
   const at = number - 1;
-  const [cause, time] = [columns.cause[at], columns.at[at]];
+  const cause = columns.cause[at];
+  const time = columns.at[at];
   const type = MESSAGE_TYPES.name(columns.message[at]) ?? "";
   const parts = [
     `Step ${number.toLocaleString("en")}`,

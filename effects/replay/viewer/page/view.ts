@@ -41,7 +41,8 @@ export function viewIncluding(view: View, number: number, axis: Axis): View {
 
 /** Centres the view on a step, within the axis bounds. */
 export function centredView(view: View, number: number, axis: Axis): View {
-  const [half, place] = [(view.to - view.from) / 2, stepPosition(axis, number)];
+  const half = (view.to - view.from) / 2;
+  const place = stepPosition(axis, number);
   const next = clampView({ from: place - half, to: place + half }, axis);
   // Return the same object for a rounding difference, to avoid a redraw.
   return Math.abs(next.from - view.from) < half * 1e-6 ? view : next;

@@ -251,7 +251,12 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
   const { columns, length, nodes } = timeline;
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
   return {
-    ...{ branch, name, nodes, length, columns, differsFrom },
+    branch,
+    name,
+    nodes,
+    length,
+    columns,
+    differsFrom,
     statesLosses: timeline.disruptions !== undefined,
     roleSpans: buildRoleSpans(timeline),
     tests: foreign?.stories.map(({ test }) => test === null ? "outside of tests" : `${test.name} (${test.outcome})`) ??

@@ -58,7 +58,8 @@ function playLink(fragment: string): LinkedRun {
   // `URLSearchParams` would decode the commands before they are separated.
   const field = (name: string): string | undefined => new RegExp(`[#&]${name}=([^&]*)`).exec(fragment)?.[1];
   const preset = presetWith(field("playground") ?? "", parseNumber(field("seed") ?? `${DEFAULT_SEED}`));
-  const [run, at] = [field("run"), field("at")];
+  const run = field("run");
+  const at = field("at");
   const frames = run === undefined ? framesOf(preset) : playActions(preset, parseActions(run));
   const cursor = at !== undefined ? parseNumber(at) : run === undefined ? 0 : Infinity;
   return { preset, frames, cursor: Math.min(cursor, frames.length - 1) };

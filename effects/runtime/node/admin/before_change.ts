@@ -68,7 +68,8 @@ function pollVoters(
   options: RequestOptions,
 ): Promise<Option<DemotionVerdict>> {
   const { clock, cluster, engine, identity, probes } = parts;
-  const [since, { commit, term }] = [clock.now(), engine.node];
+  const since = clock.now();
+  const { commit, term } = engine.node;
   const voters = (): readonly NodeId[] => configurationAfter(engine.node.configuration, changes).voters;
   const isVoter = (id: NodeId): boolean => engine.node.configuration.voters.includes(id);
   return poll<DemotionVerdict>(parts, voters, options, (polled) => {

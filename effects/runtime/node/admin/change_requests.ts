@@ -96,7 +96,8 @@ export class ChangeRequests {
     first: NodeId,
     options: RequestOptions,
   ): Promise<Either<ProposeError, NodeId>> {
-    const [{ engine, identity }, { changes }] = [this.#parts, pending];
+    const { engine, identity } = this.#parts;
+    const { changes } = pending;
     let call = new LeaderCall(this.#parts, options);
     // A failed transfer pauses writes, so each term gets only one.
     let preparedTerm = 0;
@@ -153,7 +154,8 @@ export class ChangeRequests {
     const { clock, identity, membership } = this.#parts;
     const isVoterLoading = (): boolean => membership.awaitedVoters(changes).length > 0;
     for (;;) {
-      const [beganAt, wasVoterLoading] = [clock.now(), isVoterLoading()];
+      const beganAt = clock.now();
+      const wasVoterLoading = isVoterLoading();
       const outcome = await this.#submit(changes, leader, call);
       if (E.isRight(outcome) || !isRejected(outcome.left, "InvalidChange")) return outcome;
       const attemptMs = leader === identity.id ? 0 : ATTEMPT_MARGIN * (clock.now() - beganAt);

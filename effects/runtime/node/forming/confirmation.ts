@@ -46,7 +46,8 @@ export class Confirmation {
         wait(Math.min(settings.tickMs, Math.max(0, deadline - clock.now())), clock, stop);
       // A leader that has become a learner without a transfer steps down at once, so its successor must confirm the change.
       while (hasTime() && engine.node.configuration.learners.includes(knownLeader())) await pause();
-      const [leader, { term }] = [knownLeader(), engine.node];
+      const leader = knownLeader();
+      const { term } = engine.node;
       while (hasTime() && engine.node.term === term) {
         const outcome =
           await (leader === identity.id ? this.commitEntry(deadline, stop) : this.#ask(leader, deadline, stop));

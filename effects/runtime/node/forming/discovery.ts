@@ -155,9 +155,17 @@ export function formingConfig(
   { address, appVersion }: Pick<PlaceOptions, "address" | "appVersion">,
 ): Config {
   return {
-    ...{ claim: O.none, seeds: [], expect: O.none, startsOver: "Never", mayWait: true },
-    ...{ electionMs: 0, waits: waitsOf(0) },
-    ...{ isAddedByOperator: false, isProgram: false, isEphemeral: false, acceptsJoins: false },
+    claim: O.none,
+    seeds: [],
+    expect: O.none,
+    startsOver: "Never",
+    mayWait: true,
+    electionMs: 0,
+    waits: waitsOf(0),
+    isAddedByOperator: false,
+    isProgram: false,
+    isEphemeral: false,
+    acceptsJoins: false,
     address: O.fromNullable(address),
     versions: { appVersion, version: SUPPORTED_VERSION },
     ...entry,
@@ -311,7 +319,12 @@ class Search {
     const incarnation = this.#metadata.incarnation ?? randomName(random);
     await this.#run({ type: "Store", stored: { incarnation } });
     const opened = await transport.open({
-      ...{ id: UNASSIGNED_ID, incarnation, address: O.none, clock: this.#clock, random, logger: silentLogger },
+      id: UNASSIGNED_ID,
+      incarnation,
+      address: O.none,
+      clock: this.#clock,
+      random,
+      logger: silentLogger,
       cluster: clusterOf(listedFounders(this.#state.config)),
       probed: (payload) => answerProbe(payload, (contact) => this.#observe(contact)),
       met: (_, address) => void this.#observe({ type: "Dialed", address }),

@@ -468,7 +468,8 @@ export class AddressChanges {
     if (node.role !== "leader" && clock.now() - this.#since < 2 * settings.electionMs) return;
     this.#isReplicating = true;
     this.#since = null;
-    const [[id, address], leader] = [moved, node.lead.value];
+    const [id, address] = moved;
+    const leader = node.lead.value;
     await (leader === node.id ? membership.move(id, address) : rpc.ask(leader, { type: "Moved", id, address }));
     this.#isReplicating = false;
   }

@@ -151,7 +151,8 @@ export class JobRecord {
 
   #checkOverrun(): void {
     const { clock, identity: { id }, leaderWork, logger } = this.#parts;
-    const [run, overdueMs] = [this.#activeRun, Math.round(clock.now() - leaderWork.leaseEndsAt)];
+    const run = this.#activeRun;
+    const overdueMs = Math.round(clock.now() - leaderWork.leaseEndsAt);
     if (run === undefined || run.hasOverrun || overdueMs <= 0) return;
     run.hasOverrun = true;
     logger.log("error", OVERRUN, { id, overdueMs });

@@ -75,7 +75,8 @@ export class Moves {
 
   /** Passes the reason through the reducer, and so into the recording. Call at the end of each turn. */
   record(): void {
-    const [{ engine }, moveReason] = [this.#parts, this.#unrecorded];
+    const { engine } = this.#parts;
+    const moveReason = this.#unrecorded;
     this.#unrecorded = undefined;
     if (moveReason !== undefined) engine.step({ type: "OwnStatus", ...engine.node.election.status, moveReason });
   }

@@ -187,7 +187,8 @@ export class SelfWatch {
 
   /** For how long this leader has waited for a member to store any entry, whatever the reason. Short waits are omitted. */
   appendWaitMs(id: NodeId): number | undefined {
-    const [{ node }, lacking] = [this.#parts.engine, this.#lacking.get(id)];
+    const { node } = this.#parts.engine;
+    const lacking = this.#lacking.get(id);
     if (node.role !== "leader" || lacking === undefined) return undefined;
     const ms = Math.round(this.#tickAt - Math.max(lacking.since, this.#listensSince));
     const { match } = node.own.progress[positionOf(node.configuration, id)];
@@ -195,11 +196,13 @@ export class SelfWatch {
   }
 
   #sampleMatches(now: number): void {
-    const [{ node }, before] = [this.#parts.engine, this.#lacking];
+    const { node } = this.#parts.engine;
+    const before = this.#lacking;
     this.#lacking = new Map();
     if (node.role !== "leader") return;
     node.configuration.members.forEach((id, position) => {
-      const [{ match }, known] = [node.own.progress[position], before.get(id)];
+      const { match } = node.own.progress[position];
+      const known = before.get(id);
       if (match < node.log.lastIndex) this.#lacking.set(id, known?.match === match ? known : { match, since: now });
     });
   }

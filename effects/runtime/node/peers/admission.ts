@@ -336,7 +336,8 @@ export class ClusterGuard {
   #decide(peer: Peer): string | null {
     const { id, profile } = peer;
     const admission = admit(this.local.view, peer, this.observer?.isFounding);
-    const [metadata, refusal] = [{ ...this.local.metadata, ...admission.learned }, O.toNullable(admission.refusal)];
+    const metadata = { ...this.local.metadata, ...admission.learned };
+    const refusal = O.toNullable(admission.refusal);
     const isNew = metadata.peers.get(id)?.incarnation !== this.local.metadata.peers.get(id)?.incarnation;
     if (isNew) this.#unsynced.add(id);
     this.local.save(metadata, () => isNew && this.#unsynced.delete(id));

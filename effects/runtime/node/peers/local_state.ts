@@ -107,12 +107,18 @@ export class LocalState {
   /** The profile to send to node `to`. */
   profile(to: NodeId, refusedToken: string | null = null): Profile {
     const { settings: { appVersion }, system: { cluster } } = this.#parts;
-    const [{ applied, isEmpty }, { identifiedAt, lineage, rolledBack, starts, startTokens }] = [
-      this.view,
-      this.#metadata,
-    ];
+    const { applied, isEmpty } = this.view;
+    const { identifiedAt, lineage, rolledBack, starts, startTokens } = this.#metadata;
     return {
-      ...{ appVersion, applied, identifiedAt, isEmpty, lineage, refusedToken, rolledBack, starts, startTokens },
+      appVersion,
+      applied,
+      identifiedAt,
+      isEmpty,
+      lineage,
+      refusedToken,
+      rolledBack,
+      starts,
+      startTokens,
       version: SUPPORTED_VERSION,
       foundedAt: this.#metadata.foundedAt ?? 0,
       term: this.#parts.engine.node.term,

@@ -136,7 +136,8 @@ export class PeerProbes {
 
   /** Call before stepping a heartbeat. A probe that is due then shares the socket write of the response. */
   heartbeatReceived(from: NodeId): void {
-    const [peer, now] = [this.#peers.get(from), this.#parts.clock.now()];
+    const peer = this.#peers.get(from);
+    const now = this.#parts.clock.now();
     // Only a peer that has answered before is known to support probes.
     if (peer?.sample !== undefined && now >= peer.probeAt) void this.#probe(from, peer, now);
   }

@@ -379,7 +379,8 @@ export function encodeResponse<T extends PeerRequest["type"]>(type: T, response:
 export function decodeResponse<T extends PeerRequest["type"]>(type: T, bytes: Bytes): Either<string, PeerResult<T>> {
   return read(bytes, (reader) => {
     if (reader.u8() !== 1) return E.left(REASONS.read(reader));
-    const [first, second] = [reader.varint(), reader.varint()];
+    const first = reader.varint();
+    const second = reader.varint();
     if (type === "SpeedTest") reader.raw(first);
     return E.right(
       RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined]),

@@ -128,7 +128,8 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
    */
   failure(error: unknown, remedy?: string): unknown {
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
-    const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
+    const first = this.#entries[0];
+    const last = this.#entries[this.#entries.length - 1];
     const why = reasonOf(error).replace(/\.$/, "");
     if (error instanceof MachineMisuse) return new Error(`Cannot apply the committed entry ${nameOf(last)}: ${why}.`);
     if (isFaultOfStore(error)) {

@@ -83,7 +83,8 @@ export class DiskWatch {
     const isAtQuota = obstacleOf(this.#parts.machine.durability)?.cause === "quota";
     const own = this.own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
     const storage: OpenStorage & WithLogHeadroom = this.#parts.storage;
-    [this.#measuredBytes, this.#headroom] = [this.#writtenBytes, storage[LOG_HEADROOM]?.() ?? Infinity];
+    this.#measuredBytes = this.#writtenBytes;
+    this.#headroom = storage[LOG_HEADROOM]?.() ?? Infinity;
     this.#measureAt = nextMeasurement(own, this.#parts.clock.now());
     return own;
   }
@@ -216,7 +217,8 @@ export class DiskWatch {
 
   tick(): void {
     const { clock, journal, persistence, probes } = this.#parts;
-    const [now, before] = [clock.now(), this.#verdict];
+    const now = clock.now();
+    const before = this.#verdict;
     if (now >= this.#measureAt) this.measure();
     if (now < before.nextAt && !this.#hasNews()) return;
     this.#assessed = this.observe();
@@ -237,7 +239,8 @@ export class DiskWatch {
 
   /** Whether a write, a measurement or a new configuration has come since the last assessment. */
   #hasNews(): boolean {
-    const [{ engine: { node }, probes }, seen] = [this.#parts, this.#assessed];
+    const { engine: { node }, probes } = this.#parts;
+    const seen = this.#assessed;
     if (seen?.configuration !== node.configuration || seen.writtenBytes !== this.#writtenBytes) return true;
     for (const id of node.configuration.members) {
       if (seen.reports.get(id)?.space !== (id === node.id ? this.own : probes.reportOf(id)?.disk)) return true;
@@ -271,8 +274,10 @@ export class DiskWatch {
   }
 
   #logChanges(before: DiskVerdict): void {
-    const [{ logger }, { excused, full }] = [this.#parts, this.#verdict];
-    const [wasFull, newlyExcused] = [before.full.length > 0, excused.filter((id) => !before.excused.includes(id))];
+    const { logger } = this.#parts;
+    const { excused, full } = this.#verdict;
+    const wasFull = before.full.length > 0;
+    const newlyExcused = excused.filter((id) => !before.excused.includes(id));
     const isFreed = full.length === 0 && (wasFull || (before.excused.length > 0 && excused.length === 0));
     if (isFreed) logger.log("info", "No disk blocks writes any more", { code: "DiskFreed" });
     for (const member of newlyExcused) {

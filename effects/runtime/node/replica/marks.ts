@@ -217,7 +217,8 @@ export class Marks {
     if (!takesMarks(this.#guard) || hasMark(this.#guard.marks, index, kind)) return null;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
     if (corruption !== null || index === 0 || index < log.snapshot.index) return null;
-    const [term, restores] = [log.termAt(index), this.#restores];
+    const term = log.termAt(index);
+    const restores = this.#restores;
     const { hash, ms, replies } = await this.#hash(kind);
     if (restores !== this.#restores) return null;
     this.#schedule = afterHashing(this.#schedule, { index, at: clock.now() }, ms);

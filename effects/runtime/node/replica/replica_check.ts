@@ -127,7 +127,8 @@ export class ReplicaCheck {
   async #check(): Promise<void> {
     const { applier, clock, logger, machine, settings: { integrityCheckMs: checkMs }, signal, snapshots, system } =
       this.#parts;
-    const [digests, index] = [this.#digests, applier.index];
+    const digests = this.#digests;
+    const index = applier.index;
     const wasComparable = this.#parts.marks === null && supports(system.cluster.version, "integrityChecks");
     this.#isChecking = true;
     this.#checkedAt = clock.now();

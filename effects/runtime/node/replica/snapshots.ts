@@ -295,7 +295,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     offers.began(message);
     const began = clock.now();
     const arrived = await open.sendSnapshot(message, file.value, signal);
-    const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
+    const ms = Math.round(clock.now() - began);
+    const bytes = file.value.size;
     file.value.close();
     offers.ended(message, { isStream: stream !== null, size: bytes }, arrived);
     // The receiver verifies the file, so a transfer that fails after its acceptance may mean that it is corrupt.
@@ -502,7 +503,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (this.#isFileOptional) this.#checkRoom(snapshotBytes, snapshotBytes);
     const writer = create();
     try {
-      let [size, checked] = [0, 0];
+      let size = 0;
+      let checked = 0;
       for await (const chunk of this.#contents()) {
         size += chunk.length;
         if (size - checked >= SPACE_CHECK_BYTES) this.#checkRoom(chunk.length, checked = size);

@@ -123,7 +123,8 @@ export class ChangeHistory<Command, Reply> {
   at(index: number): Change<Command, Reply> | null {
     const recent = this.#recent[index % CACHE_SIZE];
     if (recent?.index === index) return recent;
-    const [read, expired] = [this.#read(index), this.#copied(this.#expired?.get(index))];
+    const read = this.#read(index);
+    const expired = this.#copied(this.#expired?.get(index));
     const change = read === null || read.type === "Missed" || expired === undefined ? read : { ...read, expired };
     // Only the codec can copy a command that is an instance of a class, so each watcher decodes its own.
     if (change !== null && this.#copy === undefined) this.#recent[index % CACHE_SIZE] = change;
@@ -183,7 +184,8 @@ export class ChangeHistory<Command, Reply> {
   }
 
   #timeAt(index: number): number {
-    let [low, high] = [0, this.#times.length - 1];
+    let low = 0;
+    let high = this.#times.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if (this.#times[middle].index <= index) low = middle;

@@ -45,7 +45,8 @@ export class LeaseClock {
   /** Reports the elapsed time to the reducer. Call on every tick, and before a round that should start a lease. */
   report(): void {
     const now = this.#read();
-    const [ms, suspendedMs] = [Math.max(0, now - this.#reportedAt), this.#suspendedMs];
+    const ms = Math.max(0, now - this.#reportedAt);
+    const suspendedMs = this.#suspendedMs;
     this.#reportedAt += ms;
     this.#suspendedMs = 0;
     const { clock, engine, local, settings: { electionMs } } = this.#parts;

@@ -149,7 +149,8 @@ export function majorityDate({ dates, expected, logTime, voterCount }: ClockEvid
   const quorum = majority(voterCount);
   if (dates.length < quorum) return expected;
   const sorted = dates.toSorted((a, b) => a - b);
-  const [earliest, latest] = [sorted[sorted.length - quorum], sorted[quorum - 1]];
+  const earliest = sorted[sorted.length - quorum];
+  const latest = sorted[quorum - 1];
   if (expected !== null) return Math.min(Math.max(expected, earliest), latest);
   return Math.abs(earliest - logTime) <= Math.abs(latest - logTime) ? earliest : latest;
 }

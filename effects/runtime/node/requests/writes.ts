@@ -344,7 +344,8 @@ export class Writes<Command, Reply> {
     const entries = batch.map((pending) => pending.proposal);
     const tagged = this.#tag(entries[0].data);
     if (tagged !== null) entries[0] = proposal(tagged);
-    const [id, request] = [rpc.newId(), { type: "Propose", term: engine.node.term, proposals: entries } as const];
+    const id = rpc.newId();
+    const request = { type: "Propose", term: engine.node.term, proposals: entries } as const;
     const send = () => rpc.ask(leader, request, {}, id);
     this.#forwarded.add(batch, { leader, tagged, sentAt: clock.now(), resend: send });
     if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
@@ -529,7 +530,8 @@ export class ForwardedProposals<Reply> {
     const found: Batch<Reply>[] = [];
     for (const [batch, forward] of this.#forwards) {
       if (forward.tagged === null || batch[0].term !== term || !isLost(forward) || !isAwaited(batch)) continue;
-      [forward.sentAt, forward.isUnanswered] = [now, true];
+      forward.sentAt = now;
+      forward.isUnanswered = true;
       if (this.#find(batch, this.#committed) === undefined) forward.resend();
       else found.push(batch);
     }
@@ -562,7 +564,8 @@ export class ForwardedProposals<Reply> {
   unanswered(batch: Batch<Reply>, now: number): readonly Batch<Reply>[] {
     const forward = this.#forwards.get(batch);
     if (forward === undefined) return [];
-    [forward.failedAt, forward.isUnanswered] = [now, true];
+    forward.failedAt = now;
+    forward.isUnanswered = true;
     return forward.tagged === null || this.#find(batch, this.#committed) !== undefined ? [batch] : [];
   }
 

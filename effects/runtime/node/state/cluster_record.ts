@@ -326,7 +326,8 @@ const STOPPED_AT = 2 ** 41;
 
 /** Reads an address list. A real id can exceed the offsets, so the form of the value decides what it means. */
 function readLegacyUpdate(reader: Reader): RecordUpdate {
-  const [addresses, incarnations] = [new Map<NodeId, string>(), new Map<NodeId, string>()];
+  const addresses = new Map<NodeId, string>();
+  const incarnations = new Map<NodeId, string>();
   const promised = new Set<NodeId>();
   for (const [key, value] of readAddresses(reader)) {
     if (key > PROMISED && value === "") promised.add(key - PROMISED);

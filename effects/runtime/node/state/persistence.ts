@@ -93,7 +93,8 @@ export class Persistence {
       this.#release(group);
       return;
     }
-    const [group, callbacks] = [this.#written, this.#callbacks];
+    const group = this.#written;
+    const callbacks = this.#callbacks;
     this.#written = [];
     this.#callbacks = [];
     this.#wantsSync = false;

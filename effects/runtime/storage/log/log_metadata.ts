@@ -130,7 +130,8 @@ export class LogMetadata implements PartVisitor, LogState {
   }
 
   #encode(): { readonly identity: Bytes; readonly peers: Bytes } {
-    const [identity, peers] = [new Writer(), new Writer()];
+    const identity = new Writer();
+    const peers = new Writer();
     if (O.isSome(this.owner)) writeIdentityPart(identity, this.owner.value);
     for (const [peer, incarnation] of this.peers) writePeerPart(peers, peer, O.some(incarnation));
     return { identity: identity.view(), peers: peers.view() };

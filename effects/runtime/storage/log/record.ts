@@ -70,7 +70,9 @@ export function recordAt(bytes: Bytes, at: number): FoundRecord | null {
   const { payload, next } = frame;
   const end = payload.length - SEAL;
   const seal = new Reader(payload, end);
-  const [previous, position, synced] = [seal.u32(), seal.f64(), seal.f64()];
+  const previous = seal.u32();
+  const position = seal.f64();
+  const synced = seal.f64();
   return {
     previous,
     position,

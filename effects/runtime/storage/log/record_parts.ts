@@ -151,7 +151,9 @@ function writeIdentity(writer: Writer, { cluster, id, incarnation, members }: Id
 }
 
 function readIdentity(reader: Reader): Identity {
-  const [cluster, id, incarnation] = [reader.string(), reader.varint(), reader.string()];
+  const cluster = reader.string();
+  const id = reader.varint();
+  const incarnation = reader.string();
   const members = Array.from({ length: reader.count() }, () => [reader.varint(), reader.string()] as const);
   return { cluster, id, incarnation, members: new Map(members) };
 }

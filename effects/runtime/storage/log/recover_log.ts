@@ -66,10 +66,8 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
 
   const owner = fingerprint(replay.owner);
   const isDisposable = (name: string): boolean => ["own", "blank"].includes(segmentKind(folder, name, owner));
-  const [obsolete, unsynced] = [
-    earlier.filter(isDisposable),
-    beyond.filter(({ sequence }) => isDisposable(segmentName(sequence))),
-  ];
+  const obsolete = earlier.filter(isDisposable);
+  const unsynced = beyond.filter(({ sequence }) => isDisposable(segmentName(sequence)));
 
   return E.right(O.some({
     replay,

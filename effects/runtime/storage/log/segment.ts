@@ -67,8 +67,11 @@ export function readSegmentHeader(bytes: Bytes): HeaderAt {
   if (found.type !== "Header") return found;
   if (found.next !== SEGMENT_HEADER) return { type: "NoHeader" };
   const reader = new Reader(found.fields);
-  const [sequence, chain, owner] = [reader.u32(), reader.u32(), reader.u32()];
-  const [start, size] = [reader.f64(), reader.f64()];
+  const sequence = reader.u32();
+  const chain = reader.u32();
+  const owner = reader.u32();
+  const start = reader.f64();
+  const size = reader.f64();
   return { type: "Header", header: { sequence, chain, owner, start, size }, version: found.version };
 }
 

@@ -417,7 +417,8 @@ class NextSegment {
 
   // Runs in the background. The next storage operation reports a failure.
   async #sync(): Promise<void> {
-    const [filled, releases] = [this.#filled, this.#releases];
+    const filled = this.#filled;
+    const releases = this.#releases;
     try {
       await this.file.sync();
       if (releases === this.#releases) this.#synced = filled;

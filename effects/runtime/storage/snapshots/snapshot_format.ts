@@ -264,7 +264,8 @@ export async function verifySnapshot(
   name: string,
   pause: Pause,
 ): Promise<Either<StorageError, Snapshot>> {
-  const [file, path] = [folder.open(name), folder.show(name)];
+  const file = folder.open(name);
+  const path = folder.show(name);
   try {
     const ends = readEnds(file, path);
     if (E.isLeft(ends)) return ends;

@@ -249,7 +249,9 @@ class ShrinkingSnapshot implements SnapshotFile {
     const half = Math.floor(this.size / 2);
     for (let front = 0; front < half; front += MAX_CHUNK_BYTES) {
       const length = Math.min(MAX_CHUNK_BYTES, half - front);
-      const [back, first, last] = [this.size - front - length, new Uint8Array(length), new Uint8Array(length)];
+      const back = this.size - front - length;
+      const first = new Uint8Array(length);
+      const last = new Uint8Array(length);
       this.#file.read(first, front);
       this.#file.read(last, back);
       this.#file.write(last.reverse(), front);

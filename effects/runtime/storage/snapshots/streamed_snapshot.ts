@@ -27,10 +27,12 @@ export class StreamedSnapshot implements SnapshotFile {
   ): Promise<StreamedSnapshot> {
     const header = new Writer();
     writeSnapshotHeader(header, snapshot);
-    let [chunks, bytes] = [0, 0];
+    let chunks = 0;
+    let bytes = 0;
     try {
       for await (const chunk of { [Symbol.asyncIterator]: () => measured }) {
-        [chunks, bytes] = [chunks + 1, bytes + chunk.length];
+        chunks = chunks + 1;
+        bytes = bytes + chunk.length;
       }
     } catch (error) {
       await release(sent);

@@ -183,7 +183,11 @@ export async function probe(
         else if (packet.type === "Refusal") result = E.left(packet.reason);
         close();
       },
-      ...{ readDone: ignore, writing: ignore, sent: ignore, violated: ignore, closed: ignore },
+      readDone: ignore,
+      writing: ignore,
+      sent: ignore,
+      violated: ignore,
+      closed: ignore,
     });
     const close = (): void => connection.close("the probe has ended");
     deadline.signal.addEventListener("abort", close);

@@ -75,7 +75,8 @@ function sentTo({ allRequests }: Reign, node: number): readonly Transit[] {
 }
 
 function factsOfLag(reign: Reign, node: number): Partial<HintFacts<"lagging-follower">> | null {
-  const [match, snapshot] = [matchOf(reign, node), reign.period.run.snapshotOf(reign.leader)];
+  const match = matchOf(reign, node);
+  const snapshot = reign.period.run.snapshotOf(reign.leader);
   if (match >= Math.max(reign.lastIndex, snapshot)) return null;
   const sent = sentTo(reign, node);
   const latest = sent.findLast(({ entries, type }) => type === "InstallSnapshot" || entries.length > 0);
@@ -255,7 +256,8 @@ function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint
     return isKnown ? { facts: { kind: "commit-not-sent", leader, node, applied, commit }, quotes } : null;
   }
   const events = run.eventsOf(["apply", "crash", "restore"], node);
-  const [before, last] = [events.at(-2)?.kind, events.at(-1)?.kind];
+  const before = events.at(-2)?.kind;
+  const last = events.at(-1)?.kind;
   return {
     facts: {
       kind: "not-applied",

@@ -22,7 +22,8 @@ export async function runSeeds({ workers, job, seeds, take, shouldContinue }: Se
   // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
   const hasWorker = WORKER_URL.protocol !== "file:" || existsSync(WORKER_URL);
   const done = new Map<number, SeedResult>();
-  let [begun, taken] = [0, 0];
+  let begun = 0;
+  let taken = 0;
   let taking = Promise.resolve();
   let broken = false;
   const takeInOrder = async (): Promise<void> => {

@@ -67,7 +67,9 @@ export class Checker<Command, Reply, Query, Answer> {
   /** Runs the final checks. Call once all replicas have converged. */
   async conclude(): Promise<void> {
     const { app, clock } = this.#world;
-    const [{ operations }, { sequence }, report] = [this.log, this.#replicas, this.#report];
+    const { operations } = this.log;
+    const { sequence } = this.#replicas;
+    const report = this.#report;
     checkAllReplies(operations, sequence, report);
     this.#order.end(operations);
     const reference = app.machine({ clock, random: this.#world.chance("a machine alone") });
@@ -95,7 +97,8 @@ async function checkRecovery<C, R, Q, A>(
   const began = world.clock.now();
   const limitMs = RECOVERY_TIMEOUTS * world.plan.electionMs;
   const numberOf = (id: number, mode: number): number => world.plan.clients + 1 + mode + WRITE_MODES.length * id;
-  const [first, last] = [numberOf(1, 0), numberOf(world.hosts.length, WRITE_MODES.length - 1)];
+  const first = numberOf(1, 0);
+  const last = numberOf(world.hosts.length, WRITE_MODES.length - 1);
   world.tell(`Every node is asked to write and to read, by clients ${first} to ${last}.`);
   await Promise.all(world.hosts.map(async ({ id }) => {
     for (const [i, mode] of WRITE_MODES.entries()) {

@@ -60,9 +60,11 @@ export class ConfirmedChanges implements Check {
     timeoutMs: number,
     report?: (outcome: Either<ProposeError, unknown>) => void,
   ): Promise<void> {
-    const [{ raft }, world] = [host, this.#world];
+    const { raft } = host;
+    const world = this.#world;
     if (raft === null) return;
-    const [startedAt, termAtStart] = [world.clock.now(), world.leader?.node?.term ?? 0];
+    const startedAt = world.clock.now();
+    const termAtStart = world.leader?.node?.term ?? 0;
     let hasStopped = false;
     void raft.stopped.then(() => hasStopped = true);
     const outcome = await raft.changeMembers(changes, { timeoutMs });

@@ -85,7 +85,8 @@ function checkSessionOrder<C, R, Q, A>(
     if (operation.type === "Read" || operation.session === null) continue;
     const position = sequence.positionOf(operation.number);
     if (position === 0) continue;
-    const [before, name] = [last.get(operation.session.name), describeOperation(operation)];
+    const before = last.get(operation.session.name);
+    const name = describeOperation(operation);
     if (before !== undefined && before.position > position) {
       report(
         "Session Order",

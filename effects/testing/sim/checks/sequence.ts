@@ -148,7 +148,8 @@ export class Sequence<Command> {
 
   /** The position of the greatest recorded index that is at most `index`. */
   #search(index: number): number {
-    let [low, high] = [0, this.#indexes.length - 1];
+    let low = 0;
+    let high = this.#indexes.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if (this.#indexes[middle] <= index) low = middle;

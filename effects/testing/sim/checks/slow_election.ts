@@ -4,7 +4,8 @@ import type { World } from "../world.ts";
 import { eventually } from "./eventually.ts";
 
 /** The range of an fsync's duration, in election timeouts. */
-const [MIN_SYNC_TIMEOUTS, MAX_SYNC_TIMEOUTS] = [1.2, 4];
+const MIN_SYNC_TIMEOUTS = 1.2;
+const MAX_SYNC_TIMEOUTS = 4;
 
 /** An election takes three fsyncs in a row, and some fail before the nodes wait long enough. */
 const ALLOWED_SYNCS = 40;

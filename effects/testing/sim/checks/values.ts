@@ -42,7 +42,8 @@ function jsonReplacer(_key: string, value: unknown): unknown {
 }
 
 function hasSameFields(a: object, b: object): boolean {
-  const [ours, theirs] = [Object.entries(a), new Map<string, unknown>(Object.entries(b))];
+  const ours = Object.entries(a);
+  const theirs = new Map<string, unknown>(Object.entries(b));
   return ours.length === theirs.size &&
     ours.every(([key, value]) => theirs.has(key) && deepEqual(value, theirs.get(key)));
 }

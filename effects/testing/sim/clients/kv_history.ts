@@ -11,7 +11,9 @@ const decoder = new TextDecoder();
 
 /** The RaftKV command for a write operation. */
 export function commandOf({ op, key: name, value, expect }: OperationRequest): KvCommand {
-  const [cf, key, bytes] = ["default" as const, encoder.encode(name), encoder.encode(value ?? "")];
+  const cf = "default" as const;
+  const key = encoder.encode(name);
+  const bytes = encoder.encode(value ?? "");
   switch (op) {
     case "put":
       return { type: "Set", cf, key, value: bytes, condition: "always", returnOld: false };

@@ -142,7 +142,8 @@ export class Deployment {
     pod.machine.crash();
     this.#onCrash.get(pod)?.();
     if (pod.endpoint !== null) this.#world.network.detach(pod.endpoint);
-    [pod.endpoint, pod.program] = [null, null];
+    pod.endpoint = null;
+    pod.program = null;
     this.tell(pod, wipe ? "is down and loses its volume" : "is down");
     if (!wipe) return;
     this.#forgetMember(pod);
@@ -248,7 +249,9 @@ export class Deployment {
   }
 
   #enter(pod: Pod, clusterId: string): void {
-    const [{ name }, { namespace }, cluster] = [pod, this.configuration, this.#cluster(clusterId)];
+    const { name } = pod;
+    const { namespace } = this.configuration;
+    const cluster = this.#cluster(clusterId);
     this.tell(pod, `is node ${pod.node?.id} of cluster ${clusterId}`);
     this.original ??= clusterId;
     if (cluster.namespace !== namespace) {
@@ -279,7 +282,9 @@ export class Deployment {
     const hosts = member === null ? [] : this.#cluster(member.clusterId).hosts;
     if (hosts.includes(machine)) hosts.splice(hosts.indexOf(machine), 1);
     machine.observer = this.#observe([]).observer;
-    [machine.node, pod.member, pod.isOldCopy] = [null, null, false];
+    machine.node = null;
+    pod.member = null;
+    pod.isOldCopy = false;
   }
 
   /** Notices from the outside that a process has set its data aside, even if it was killed while it did so. */

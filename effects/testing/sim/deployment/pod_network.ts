@@ -79,7 +79,8 @@ export class PodNetwork {
 
   /** Assigns an address, usually the one that was released last, and publishes it under `names`. */
   attach(namespace: string, names: readonly Address[], fixed?: Address): Endpoint {
-    const [random, count] = [this.#random, this.#endpoints.length + 1];
+    const random = this.#random;
+    const count = this.#endpoints.length + 1;
     const reused = fixed ?? (random.next() < 0.7 ? this.#released.pop() : undefined);
     const address = reused ?? `198.18.${count >> 8}.${count & 255}:7001`;
     const lagMs = random.next() < 0.3 ? 0 : random.next() * (this.#options.maxDnsLagMs ?? 0);

@@ -73,7 +73,8 @@ class DeploymentRun {
     const { clock, trace } = this.#world;
     this.#world.spawn(this.#useCluster());
     const failure = await this.#world.run(() => this.#operate(), 100 * RECOVERY_MS);
-    const [{ hash }, { requests }] = [trace, this.#own];
+    const { hash } = trace;
+    const { requests } = this.#own;
     const tally = { ...emptyTally(), runs: 1, simulatedMs: clock.now(), requests, faults: this.#faults };
     return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#own.acknowledged.length } };
   }
@@ -153,7 +154,8 @@ class DeploymentRun {
       await grown.write(first);
     }
     grown.crash(first);
-    [grown.size, grown.mayFork] = [3, () => grown.configuration.isNumbered ?? false];
+    grown.size = 3;
+    grown.mayFork = () => grown.configuration.isNumbered ?? false;
     for (const pod of this.#world.shuffled([first, grown.add(), grown.add()])) {
       grown.start(pod);
       await this.#world.sleep(this.#world.pick([0, 1_000, MAX_DNS_LAG_MS]) * this.#world.random.next());
@@ -184,8 +186,10 @@ class DeploymentRun {
 
   /** A member is rescheduled with its data, and meanwhile an empty pod gets its address, or the reverse. */
   async #reuseAddress(): Promise<void> {
-    const [own, neighbor] = [this.#own, this.#neighbor];
-    const [moved, stranger] = [this.#world.pick(own.pods), this.#world.pick(neighbor.pods)];
+    const own = this.#own;
+    const neighbor = this.#neighbor;
+    const moved = this.#world.pick(own.pods);
+    const stranger = this.#world.pick(neighbor.pods);
     const canGrow = own.pods.length < 5 && (own.configuration.advertises || own.configuration.isShared);
     own.crash(moved);
     this.#faults.crashes++;
@@ -267,8 +271,12 @@ class DeploymentRun {
    * other pods then return with their old data.
    */
   async #copyData(): Promise<void> {
-    const [own, clock, random] = [this.#own, this.#world.clock, this.#world.random];
-    const [isDrill, isRestore, { machine, node }] = [random.next() < 0.5, random.next() < 0.5, own.pods[0]];
+    const own = this.#own;
+    const clock = this.#world.clock;
+    const random = this.#world.random;
+    const isDrill = random.next() < 0.5;
+    const isRestore = random.next() < 0.5;
+    const { machine, node } = own.pods[0];
     this.#world.trace.tell(
       `The operator ${isRestore ? "restores a backup" : "recovers a copy"}${isDrill ? " as a drill" : ""}.`,
     );
@@ -278,7 +286,8 @@ class DeploymentRun {
     const pod = isDrill ? own.add() : own.pods[0];
     let disk = memoryDisk();
     if (isRestore || machine.node === null) {
-      const [bytes, store] = [new Uint8Array(file.size), memoryDisk()];
+      const bytes = new Uint8Array(file.size);
+      const store = memoryDisk();
       file.read(bytes, 0);
       store.open("backup", { create: true }).write(bytes, 0);
       const options = { id: 1, members: new Map([[1, pod.name]]), random };
@@ -291,7 +300,8 @@ class DeploymentRun {
     own.mayFork = () => true;
     if (!isDrill) {
       for (const old of own.pods) own.crash(old, { wipe: old === pod });
-      [own.original, own.acknowledged.length] = [null, copied];
+      own.original = null;
+      own.acknowledged.length = copied;
     }
     pod.machine.replaceDisk(disk);
     own.start(pod);

@@ -106,7 +106,8 @@ export class LastingOperator<C, R, Q, A> {
     isDone: (configuration: Configuration) => boolean,
     extraMs: number,
   ): Promise<void> {
-    const [world, timeoutMs] = [this.#world, 2 * this.#electionMs];
+    const world = this.#world;
+    const timeoutMs = 2 * this.#electionMs;
     // The request may come just as the faults begin, so the first bound can pass without a leader.
     const allowedMs = 2 * boundMs(this.#electionMs) + extraMs;
     const deadline = world.clock.now() + allowedMs;

@@ -24,7 +24,8 @@ const JOIN_COMMAND_BYTES = 64 * 1024;
 const MAX_LARGE_TOTAL_BYTES = 12 * 1024 * 1024;
 
 /** The client numbers of the steady and the large writes. */
-const [STEADY_CLIENT, LARGE_CLIENT] = [998, 999];
+const STEADY_CLIENT = 998;
+const LARGE_CLIENT = 999;
 
 export class LastingPhase<C, R, Q, A> {
   readonly #world: World<C, R, Q, A>;
@@ -48,7 +49,8 @@ export class LastingPhase<C, R, Q, A> {
    * just before that.
    */
   async run(inspect: (faults: readonly InjectedFault[]) => void = () => {}): Promise<void> {
-    const [world, { clients, everywhere, largeBytes, operation }] = [this.#world, this.#scenario];
+    const world = this.#world;
+    const { clients, everywhere, largeBytes, operation } = this.#scenario;
     const { context } = this.#clients;
     if (clients === "idle") this.#clients.stop();
     const { faulty, healthy } = await this.#chooseMajority();
@@ -82,7 +84,8 @@ export class LastingPhase<C, R, Q, A> {
 
   /** Splits the members, once the lagging follower of the scenario has missed its entries and restarted. */
   async #chooseMajority(): Promise<Record<"faulty" | "healthy", readonly AppHost<C, R, Q, A>[]>> {
-    const [world, { faults, hitsLeader, laggingMs }] = [this.#world, this.#scenario];
+    const world = this.#world;
+    const { faults, hitsLeader, laggingMs } = this.#scenario;
     const { leader } = world;
     const { members = [], voters = [] } = world.configuration ?? {};
     const hosts = shuffled(world.up.filter(({ id }) => members.includes(id)), world.chance("lasting majority"));
@@ -103,7 +106,8 @@ export class LastingPhase<C, R, Q, A> {
   }
 
   #terms(): ServiceTerms {
-    const [electionMs, { everywhere, faults, largeBytes, operation }] = [this.#electionMs, this.#scenario];
+    const electionMs = this.#electionMs;
+    const { everywhere, faults, largeBytes, operation } = this.#scenario;
     // A request waits for the operation in progress, and then needs its own on the leader and on a follower.
     const slowMs = everywhere === undefined || everywhere.type === "slowSnapshots"
       ? 0
@@ -138,7 +142,8 @@ export class LastingPhase<C, R, Q, A> {
 
   /** Sends one half of the large commands when the faults begin, and the other half when service is due. */
   async #writeLarge(context: ClientContext<C, R, Q, A>, service: ServiceCheck<C, R, Q, A>): Promise<void> {
-    const [world, bytes] = [this.#world, this.#scenario.largeBytes];
+    const world = this.#world;
+    const bytes = this.#scenario.largeBytes;
     const random = world.chance("large client");
     const dueAt = world.clock.now() + boundMs(this.#electionMs);
     for (const startAt of [0, dueAt]) {

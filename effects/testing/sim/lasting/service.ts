@@ -150,7 +150,9 @@ export class ServiceCheck<C, R, Q, A> {
   async #use(host: SimHost<C, R, Q, A>): Promise<void> {
     const { requests, world } = this.#context;
     const { electionMs, requestMs: timeoutMs } = this.#terms;
-    const [client, random, node] = [FIRST_CLIENT + host.id, world.chance(`lasting client ${host.id}`), host.raft];
+    const client = FIRST_CLIENT + host.id;
+    const random = world.chance(`lasting client ${host.id}`);
+    const node = host.raft;
     if (node === null) return world.fail(SERVES, `the healthy node ${host.id} is not running`);
     const read = async (): Promise<boolean> => {
       if (world.app.query === undefined) return true;
@@ -231,7 +233,8 @@ export class ServiceCheck<C, R, Q, A> {
 
   #missed(miss: Miss): void {
     const { began, what } = miss;
-    const [{ world }, { electionMs, requestMs }] = [this.#context, this.#terms];
+    const { world } = this.#context;
+    const { electionMs, requestMs } = this.#terms;
     const hadServed = this.#failedAt < began - electionMs;
     this.#failedAt = this.#now;
     if (began < this.dueAt || this.#isOver) return;

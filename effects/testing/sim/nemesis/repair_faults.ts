@@ -70,7 +70,8 @@ async function flipDistinctRecords(
   hosts: readonly SimulatedHost[],
   random: Random,
 ): Promise<readonly SimulatedHost[]> {
-  let [compacted, committed] = [0, Infinity];
+  let compacted = 0;
+  let committed = Infinity;
   for (const { disk } of hosts) {
     const found = await inspectDisk(disk, world.clock);
     if (E.isLeft(found) || found.right.lost !== undefined) return [];

@@ -117,7 +117,8 @@ export function unexpectedPairs(coverage: Tally["coverage"]): readonly Pair[] {
 export function missingPairs(
   coverage: Tally["coverage"],
 ): { readonly missing: readonly Pair[]; readonly rare: readonly Pair[] } {
-  const [missing, rare]: [Pair[], Pair[]] = [[], []];
+  const missing: Pair[] = [];
+  const rare: Pair[] = [];
   for (const type of MESSAGE_TYPES) {
     for (const role of ROLES) {
       if (whyUnreachable(type, role) !== null || (coverage[`${type} ${role}`] ?? 0) > 0) continue;

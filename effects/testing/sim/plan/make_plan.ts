@@ -13,7 +13,8 @@ export const MAX_LEASE_DRIFT = 0.05;
 export function makePlan(seed: number, options: PlanOptions): Plan {
   const random = randomStream(seed, "plan");
   const pick = <A>(...values: readonly A[]): A => values[Math.floor(random.next() * values.length)];
-  const [nodes, clients] = [pick(3, 4, 5, 5, 5), pick(2, 3, 4, 5, 8)];
+  const nodes = pick(3, 4, 5, 5, 5);
+  const clients = pick(2, 3, 4, 5, 8);
   // The lasting phase takes ten seconds or more, so a short timeout only makes it more expensive.
   const electionMs = options.lasting === true ? pick(500, 1_000, 1_000, 1_000) : pick(500, 500, 1_000);
   const leaseReads = pick(true, false);

@@ -25,7 +25,9 @@ export class RedisClient {
 
   /** Performs one random action. */
   act(pause: () => Promise<void>): Promise<unknown> {
-    const [key, value, expect] = [this.#pick(STRING_KEYS), this.#digit(), this.#digit()];
+    const key = this.#pick(STRING_KEYS);
+    const value = this.#digit();
+    const expect = this.#digit();
     return this.#pick<() => Promise<unknown>>([
       () => this.read(this.#pick([key, key, LIST_KEY, COUNTER_KEY])),
       () => this.read(this.#pick([key, LIST_KEY])),

@@ -25,7 +25,8 @@ export class MemoryServer {
 
   /** `onSent` sees everything that the server writes to this client. */
   connect(onSent?: (bytes: Uint8Array) => void): RespClient {
-    const [requests, replies] = [new Channel<Uint8Array>(), new Channel<Uint8Array>()];
+    const requests = new Channel<Uint8Array>();
+    const replies = new Channel<Uint8Array>();
     const socket = socketOf(requests, replies, this.#isUp, onSent);
     this.#sockets.push(socket);
     this.#incoming.put(socket);

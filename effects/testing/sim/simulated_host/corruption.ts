@@ -68,7 +68,8 @@ export function entryRecords(disk: MemoryDisk): readonly EntryRecord[] {
   const lastVote = records.findLast(({ hasVote }) => hasVote)?.position ?? 0;
   const synced = Math.max(0, ...records.map((record) => record.synced));
   return withEntries.flatMap(({ entries, isPlain, next, path, position, size }, i) => {
-    const [before, after] = [withEntries[i - 1]?.entries.at(-1), withEntries[i + 1]?.entries[0]];
+    const before = withEntries[i - 1]?.entries.at(-1);
+    const after = withEntries[i + 1]?.entries[0];
     const isCertain = before !== undefined && before.term === after?.term && position < lastVote &&
       position + size <= synced;
     if (!isPlain || !isCertain) return [];

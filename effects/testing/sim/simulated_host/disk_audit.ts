@@ -35,7 +35,8 @@ export class DiskAudit {
 
   /** Runs the durability checks on a stopped host's disk. */
   async run(): Promise<void> {
-    const [host, { clock, fail, observer }] = [this.#host, this.#environment];
+    const host = this.#host;
+    const { clock, fail, observer } = this.#environment;
     const found = await inspectDisk(host.disk, clock);
     if (E.isRight(found)) {
       this.log = found.right.log;

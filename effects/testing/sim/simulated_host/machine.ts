@@ -103,7 +103,8 @@ export class Machine implements HostView {
     const machine = this.#options.hasClockSteps ? this.id : undefined;
     const clock = new HostClock(this.#options.clock, gate, { machine, rate, errorMs: () => this.clockErrorMs });
     const isDead = (): boolean => process.isDead;
-    const [transport, recorder] = [this.#gated(network, isDead, hooks), this.#recorder(isDead, hooks)];
+    const transport = this.#gated(network, isDead, hooks);
+    const recorder = this.#recorder(isDead, hooks);
     const process = {
       settings: { clock, storage: storageOn(this.disk, clock), transport, recorder },
       gate,
@@ -132,7 +133,8 @@ export class Machine implements HostView {
   }
 
   #diskOptions(): MemoryDiskOptions {
-    const [{ clock, random }, { gate }] = [this.#options, this];
+    const { clock, random } = this.#options;
+    const { gate } = this;
     return {
       capacity: this.capacity,
       onSync: () =>
@@ -152,7 +154,8 @@ export class Machine implements HostView {
     return {
       begin: (node, outbox) => {
         if (isDead()) return;
-        [this.id, this.node] = [node.id, node];
+        this.id = node.id;
+        this.node = node;
         recorder?.begin(node, outbox);
         this.observer.started(this, node, outbox);
       },
@@ -176,7 +179,8 @@ export class Machine implements HostView {
         const opened = await network.open(local, gatedHandler(handler, gate, isDead, hooks));
         if (E.isLeft(opened)) return opened;
         const transport = opened.right;
-        const [send, sendSnapshot] = [transport.send.bind(transport), transport.sendSnapshot.bind(transport)];
+        const send = transport.send.bind(transport);
+        const sendSnapshot = transport.sendSnapshot.bind(transport);
         transport.send = (message) => {
           if (!isDead()) this.observer.released(message, this);
           send(message);

@@ -151,7 +151,9 @@ class Elections {
     if (remark?.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
     if (remark?.type === "unreachable" && candidacy !== undefined) {
       const voter = this.#voter(candidacy, remark.peer);
-      [voter.failed, voter.requestLine, candidacy.hasYielded] = [voter.failed + 1, line, false];
+      voter.failed = voter.failed + 1;
+      voter.requestLine = line;
+      candidacy.hasYielded = false;
     }
     const message = happened.kind === "message" ? happened.message : null;
     if (message !== null && isFromPeer(message)) this.#reached.add(node);
@@ -174,7 +176,9 @@ class Elections {
       if (winner !== undefined) winner.hasWon = true;
       const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
       if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
-      [this.#isLeading, this.#leaderTerm, this.outage] = [true, term, newOutage()];
+      this.#isLeading = true;
+      this.#leaderTerm = term;
+      this.outage = newOutage();
       for (const [id, candidacy] of ended.candidacies) {
         if (id !== leader && this.#isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
       }

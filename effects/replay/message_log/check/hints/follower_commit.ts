@@ -16,10 +16,12 @@ export function findCommitHints(group: NumberedGroup): readonly FoundHint[] {
   const found = new Map<NodeId, FoundHint>();
   let latestTerm = 0;
   for (const event of group.events) {
-    const [{ line }, message] = [event, peerMessageOf(event)];
+    const { line } = event;
+    const message = peerMessageOf(event);
     if (message?.type !== "Append" || message.term < latestTerm) continue;
     const { commit, entries, from, prev, term, to } = message;
-    const [known, own] = [accepted.get(from), announced.get(from) ?? 0];
+    const known = accepted.get(from);
+    const own = announced.get(from) ?? 0;
     if (term > latestTerm && known !== undefined) {
       // This leader has learned its commit index as a follower.
       if (commit > own) return [];

@@ -174,7 +174,9 @@ function checkAppends(
   for (const { line, reply, request } of calls) {
     // A snapshot may replace the whole log, so the appends before it explain no later rejection.
     while (snapshots[snapshotCount] < line) {
-      [snapshotLine, held.length, overlap] = [snapshots[snapshotCount++], 0, null];
+      snapshotLine = snapshots[snapshotCount++];
+      held.length = 0;
+      overlap = null;
     }
     if (request.type === "InstallSnapshot") commit = Math.max(commit, request.snapshot.index);
     if (request.type !== "Append") continue;
@@ -182,7 +184,12 @@ function checkAppends(
     const end = request.prev.index + request.entries.length;
     if (request.term < term || reply.term > request.term) continue;
     const isFirst = request.term > term;
-    if (isFirst) [term, acked, ackLine, shorterLine] = [request.term, 0, 0, 0];
+    if (isFirst) {
+      term = request.term;
+      acked = 0;
+      ackLine = 0;
+      shorterLine = 0;
+    }
     if (reply.isPositive) {
       const match = (reply.match ?? -Infinity) - run.matchOffset;
       if (match > Math.max(end, acked, commit) && end > 0) {
@@ -197,8 +204,11 @@ function checkAppends(
         if (held[index] !== term) firstAckLines[index] = line;
         held[index] = term;
       }
-      if (end >= acked) [acked, ackLine, shorterLine] = [end, line, 0];
-      else shorterLine = line;
+      if (end >= acked) {
+        acked = end;
+        ackLine = line;
+        shorterLine = 0;
+      } else shorterLine = line;
       commit = Math.max(commit, request.commit);
     } else if (prev.index <= acked && prev.index >= commit && !isFirst && (prev.index === 0) === (prev.term === 0)) {
       // A follower may have compacted committed entries, and may reject the request that raises its term.

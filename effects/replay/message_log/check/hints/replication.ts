@@ -190,7 +190,8 @@ class Leader {
       const last = prev.index + entries.length;
       if (last > this.#lastIndex && message.type === "Append") {
         for (const one of this.#followers.values()) if (one.match >= this.#lastIndex) one.neglectedSince = this.#now;
-        [this.#lastIndex, this.#lastIndexLine] = [last, line];
+        this.#lastIndex = last;
+        this.#lastIndexLine = line;
         this.#unsent.reset();
       }
       // Formats that omit the terms of entries give them as 0.
@@ -272,7 +273,10 @@ class Leader {
     const voters = this.#group.voters ?? this.#group.nodes;
     const matches = voters.map((id) => this.#followers.get(id)?.match ?? 0).sort((a, b) => b - a);
     const replicated = Math.min(matches[majorityOf(voters.length) - 2] ?? 0, this.#lastIndex);
-    if (replicated > this.#replicated) [this.#replicated, this.#replicatedLine] = [replicated, line];
+    if (replicated > this.#replicated) {
+      this.#replicated = replicated;
+      this.#replicatedLine = line;
+    }
   }
 
   #follower(id: NodeId): Follower {

@@ -107,7 +107,9 @@ export class Membership implements Watcher {
       if (effect.type !== "Persist" || O.isNone(effect.snapshot)) continue;
       const { configuration, index } = effect.snapshot.value;
       if (life.pending.length > 0) life.discardLine = line;
-      [life.history, life.pending, life.offered] = [[{ index, members: configuration, line }], [], index];
+      life.history = [{ index, members: configuration, line }];
+      life.pending = [];
+      life.offered = index;
     }
   }
 
@@ -118,7 +120,8 @@ export class Membership implements Watcher {
   #takeChange(life: Life, { after, before, line }: HostStep): void {
     const { id } = after;
     const change = life.pending.shift();
-    const [from, members] = [before.configuration, after.configuration];
+    const from = before.configuration;
+    const members = after.configuration;
     if (change === undefined) {
       life.isKnown = false;
       // As in etcd, a host may build its first configuration from changes.

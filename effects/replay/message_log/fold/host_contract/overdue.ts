@@ -59,7 +59,10 @@ export class OverdueReports implements Watcher {
     const life = this.#lives.get(after.id);
     if (life === undefined) return;
     life.node = after;
-    if (message.type === "Tick") [life.ticks, life.tickLine] = [life.ticks + 1, line];
+    if (message.type === "Tick") {
+      life.ticks = life.ticks + 1;
+      life.tickLine = line;
+    }
     takeReport(life, message);
     if (before.role === "leader" && after.role !== "leader") {
       // A request that is already overdue shows the mistake, whatever follows.

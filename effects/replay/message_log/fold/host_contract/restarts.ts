@@ -126,7 +126,9 @@ class AwaitedWrites {
     for (const [kind, slots] of this.#earlier) {
       this.#forgotten.set(kind, Math.max(this.#forgotten.get(kind) ?? -1, ...slots.keys()));
     }
-    [this.#earlier, this.#latest, this.#updates] = [this.#latest, new Map(), 0];
+    this.#earlier = this.#latest;
+    this.#latest = new Map();
+    this.#updates = 0;
   }
 }
 

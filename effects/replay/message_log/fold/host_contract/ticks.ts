@@ -56,7 +56,9 @@ export class Ticks implements Watcher {
     if (message.type === "Tick") {
       life.time = Math.max(life.time + 1, this.#time);
       this.#time = life.time;
-      [life.ticks, life.tickLine, life.missed] = [life.ticks + 1, line, 0];
+      life.ticks = life.ticks + 1;
+      life.tickLine = line;
+      life.missed = 0;
       if (message.random !== life.constant.random) life.constant = { random: message.random, line, campaigns: 0 };
       if (outbox.some(({ type }) => type === "Persist") && after.role !== "leader") life.constant.campaigns++;
     } else if (message.type === "Heartbeat" && O.isNone(message.read) && !this.#lives.get(message.from)?.active) {

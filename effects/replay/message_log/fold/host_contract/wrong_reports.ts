@@ -46,7 +46,8 @@ export class WrongReports implements Watcher {
   readonly #reads = new Map<NodeId, Map<string, Read>>();
 
   started({ commit, id }: Node, startLine: number, isResumed: boolean): void {
-    const [persisted, applied] = [{ request: 0, line: 0 }, { index: 0, line: 0 }];
+    const persisted = { request: 0, line: 0 };
+    const applied = { index: 0, line: 0 };
     this.#lives.set(id, {
       startLine,
       isResumed,
@@ -146,7 +147,8 @@ export class WrongReports implements Watcher {
   }
 
   #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
-    const [{ isResumed, startLine }, reads] = [life, entryOf(this.#reads, id, () => new Map<string, Read>())];
+    const { isResumed, startLine } = life;
+    const reads = entryOf(this.#reads, id, () => new Map<string, Read>());
     if (reads.size === 3 * REMEMBERED_READS) {
       for (const key of [...reads.keys()].slice(REMEMBERED_READS, -REMEMBERED_READS)) reads.delete(key);
     }

@@ -56,7 +56,8 @@ class CallOrder {
   }
 
   take(event: LogEvent): GapKind | null {
-    const [{ happened }, message] = [event, messageOf(event)];
+    const { happened } = event;
+    const message = messageOf(event);
     if (message?.type !== "Append" && message?.type !== "InstallSnapshot") return null;
     const { from, term, to } = message;
     const progress = entryOf(
@@ -64,7 +65,8 @@ class CallOrder {
       `${term} ${from} ${to}`,
       () => ({ confirmed: 0, received: 0, uncertain: Infinity }),
     );
-    const [prev, last] = [message.type === "Append" ? message.prev.index : 0, endOf(message)];
+    const prev = message.type === "Append" ? message.prev.index : 0;
+    const last = endOf(message);
     if (last > prev) this.#maxIndex = Math.max(this.#maxIndex, last);
     const reply = handlerReplyOf(event);
     if (happened.kind === "sent" && last > Math.max(prev, progress.received)) {
@@ -82,14 +84,18 @@ class CallOrder {
       }
     }
     progress.confirmed = Math.max(progress.confirmed, prev);
-    if (last > Math.max(prev, progress.received)) [progress.received, progress.uncertain] = [last, Infinity];
+    if (last > Math.max(prev, progress.received)) {
+      progress.received = last;
+      progress.uncertain = Infinity;
+    }
     return null;
   }
 }
 
 /** Whether some node shows an entry that it neither wrote nor got in an append, as it would after a snapshot. */
 export function showsUnsentEntry(events: Events): boolean {
-  const [led, held] = [new Set<string>(), new HeldEntries()];
+  const led = new Set<string>();
+  const held = new HeldEntries();
   return events.some((event) => {
     const message = messageOf(event);
     if (message?.type !== "Append" && message?.type !== "RequestVote") return false;

@@ -19,7 +19,8 @@ export function translateTraceEvent(
 ): Reading | null {
   const name = textField(event, "name") ?? "";
   const node = idOf(textField(event, "nid") ?? "");
-  const [state, fields] = [structField(event, "state"), structField(event, "msg")];
+  const state = structField(event, "state");
+  const fields = structField(event, "msg");
   if (node === 0 || state === undefined) throw MALFORMED;
   if (name === "InitState") return { node, happened: { kind: "marker", marker: "start" } };
   if (name === "BecomeLeader") {

@@ -52,7 +52,8 @@ export class TranscriptReader {
     if (match === null) return STORED_SNAPSHOT.test(text) ? [] : null;
     const [whole, from, to, type, term, logterm, index] = match;
     if (isNested || type.startsWith("MsgStorage")) return [];
-    const [prefix, suffix] = [text.slice(0, match.index), text.slice(match.index + whole.length)];
+    const prefix = text.slice(0, match.index);
+    const suffix = text.slice(match.index + whole.length);
     if (MESSAGE.test(suffix) && !suffix.includes("Responses:[")) throw MALFORMED;
     const [details = "", rejecthint = "0", commit = "0"] = DETAILS.exec(suffix) ?? [];
     const reject = String(details.includes("Rejected"));

@@ -238,7 +238,8 @@ function withFlatPositions(fields: Fields): Fields {
   for (const side of ["prev", "last"] as const) {
     const position = pick(fields, NAMES[side])?.[0];
     if (!(position instanceof Map)) continue;
-    const [index, term] = [pick(position, NAMES.entryIndex), position.get("term")];
+    const index = pick(position, NAMES.entryIndex);
+    const term = position.get("term");
     if (index === undefined || term === undefined) continue;
     const others = [...fields].filter(([, [value]]) => value !== position);
     return new Map([...others, [`${side}index`, [...index]], [`${side}term`, term]]);
@@ -312,7 +313,8 @@ function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, 
     /^(?:sen[dt]|out|tx$|drop)/i.test(lookUp(envelopes, NAMES.direction) ?? "");
   const [, left, arrow, right] = ARROW.exec(prefix) ?? [];
   const outer = envelopes.length > 1 ? envelopes.slice(0, -1) : envelopes;
-  const [self, peer] = [lookUp(outer, NAMES.self) ?? NAMED_NODE.exec(prefix)?.[1], lookUp(outer, NAMES.peer)];
+  const self = lookUp(outer, NAMES.self) ?? NAMED_NODE.exec(prefix)?.[1];
+  const peer = lookUp(outer, NAMES.peer);
   const named = lookUp(envelopes, NAMES.from);
   // Maelstrom's envelope always names both ends, and the ids in its body may differ from those names.
   if (named === undefined && envelopes.some((one) => one.has("dest") && one.has("body"))) throw MALFORMED;

@@ -54,7 +54,8 @@ export function inputsFor(
     return [deliver({ ...message, entries: message.entries.map(({ data }) => proposal(data)) })];
   }
   if (!("from" in message) || message.from === node) return [];
-  const [sender, receiver] = [nodes.get(message.from), nodes.get(node)];
+  const sender = nodes.get(message.from);
+  const receiver = nodes.get(node);
   if (sender === undefined || receiver === undefined) return [];
   return [...inferCause(sender, message), deliver(adapt(message, sender, receiver))];
 }

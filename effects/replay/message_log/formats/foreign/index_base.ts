@@ -28,7 +28,9 @@ type Requests = LazyList<RpcRequest | null>;
 /** `runs` has the requests of each test. */
 export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): IndexBase {
   // Only the lowest indexes tell the conventions apart, so one position of each kind stands for all.
-  const [prevs, prevsWithEntries, lasts]: EntryId[][] = [[], [], []];
+  const prevs: EntryId[] = [];
+  const prevsWithEntries: EntryId[] = [];
+  const lasts: EntryId[] = [];
   let hasNegativeCommit = false;
   for (const request of LazyList.concat(runs)) {
     if (request !== null && "last" in request) addKind(lasts, request.last);
@@ -68,7 +70,8 @@ export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): I
  * Adds `position` unless one of its kind is listed. All indexes above 1 are of one kind, and so are all terms above 0.
  */
 function addKind(kinds: EntryId[], position: EntryId): void {
-  const [index, term] = [Math.max(-1, Math.min(position.index, 2)), Math.min(position.term, 1)];
+  const index = Math.max(-1, Math.min(position.index, 2));
+  const term = Math.min(position.term, 1);
   if (!kinds.some((one) => one.index === index && one.term === term)) kinds.push({ index, term });
 }
 
@@ -96,7 +99,9 @@ function commitsItsLength(run: Requests): boolean {
 function lastEntriesFit(runs: readonly Requests[], prevOffset: number, offset: number): number {
   let score = 0;
   for (const run of runs) {
-    const [received, bases, led] = [new HeldEntries(), new Set<string>(), new Set<string>()];
+    const received = new HeldEntries();
+    const bases = new Set<string>();
+    const led = new Set<string>();
     for (const { entries, from, prev, term, to } of run.filter((one) => one?.type === "Append")) {
       led.add(`${from} ${term}`);
       entries.forEach((entry, i) => {

@@ -19,7 +19,8 @@ export class LineJoiner {
 
   /** Returns the lines that are complete after this one. */
   take(text: string, origin: LineOrigin): readonly JoinedLine[] {
-    const [open, trimmed] = [this.#open, text.trim()];
+    const open = this.#open;
+    const trimmed = text.trim();
     const indent = text.length - text.trimStart().length;
     // A logger puts its prefix before only the first line of a message, and a collector before each line.
     const lacksPrefix = open !== null && origin.prefix === "" && open.origin.prefix !== "" &&

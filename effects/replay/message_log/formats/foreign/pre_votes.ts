@@ -50,8 +50,12 @@ export function withPreVotesMarked(rpcs: LazyList<LoggedRpc>, isOrdered: boolean
     const link = linkOf(`${to} ${from} ${stage}`);
     const fits = (term: number): boolean =>
       !response.verdict || (echoesTerms ? term === response.term : term >= response.term);
-    const [preVotes, votes] = [link.preVotes.filter(fits), link.votes.filter(fits)];
-    if (isCountable && --link.unanswered === 0) [link.preVotes, link.votes] = [[], []];
+    const preVotes = link.preVotes.filter(fits);
+    const votes = link.votes.filter(fits);
+    if (isCountable && --link.unanswered === 0) {
+      link.preVotes = [];
+      link.votes = [];
+    }
     if (preVotes.length === 0 || (!response.verdict && votes.includes(response.term))) return;
     // One pre-vote explains only one grant. The oldest one could explain the fewest others.
     const oldest = preVotes.reduce((a, b) => Math.min(a, b));
@@ -61,7 +65,8 @@ export function withPreVotesMarked(rpcs: LazyList<LoggedRpc>, isOrdered: boolean
     marks.set(at, response.verdict ? votes.filter((term) => isOrdered || term === response.term) : []);
   });
   return rpcs.map((rpc, at) => {
-    const [{ response }, mayVoteIn] = [rpc, marks.get(at)];
+    const { response } = rpc;
+    const mayVoteIn = marks.get(at);
     return response && mayVoteIn ? { ...rpc, response: { ...response, answers: "preVote", mayVoteIn } } : rpc;
   });
 }

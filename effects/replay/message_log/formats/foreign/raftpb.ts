@@ -76,7 +76,8 @@ const MIN_FULL_FIELDS = 9;
 
 /** The dialect of a message, or null if `fields` is not a message. */
 export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
-  const [from, to] = [textField(fields, "from"), textField(fields, "to")];
+  const from = textField(fields, "from");
+  const to = textField(fields, "to");
   if (!/^\d+$/.test(to ?? from ?? "")) return null;
   const type = textField(fields, "msgtype") ?? textField(fields, "type");
   if (type === undefined) return from === to && fields.size === 2 ? "tinykv" : null;
@@ -96,7 +97,8 @@ export function translateMessage(
   // A second type belongs to a second message on the line.
   if (/^Msg/.test(String(second)) || (type === undefined && !IGNORED_TYPES.test(String(name)))) throw MALFORMED;
   if (type === undefined) return null;
-  const [from, to] = [idOf(textField(fields, "from") ?? "0"), idOf(textField(fields, "to") ?? "0")];
+  const from = idOf(textField(fields, "from") ?? "0");
+  const to = idOf(textField(fields, "to") ?? "0");
   const node = to || from;
   if (type === "Campaign" || type === "Beat") return node === 0 ? null : { node, message: { type } };
   if (type === "Propose") {

@@ -242,7 +242,8 @@ function messageFilter(rpcs: readonly LoggedRpc[]): (events: Events) => Events {
   const members = new Set(rpcs.flatMap(({ from, request, to }) => request === null ? [] : [from, to]));
   const types = new Set(rpcs.flatMap((rpc) => rpc.form === form ? [rpc.request?.type] : []));
   const isKept = (event: LogEvent): boolean => {
-    const [{ resembles }, rpc] = [event, rpcOf(event)];
+    const { resembles } = event;
+    const rpc = rpcOf(event);
     const isDebug = resembles?.includes(form) === false && !resembles.includes("envelope");
     if (rpc === undefined) return !(isUnreadable(event) && isDebug);
     // A node's calls to itself say nothing that its other calls do not, and a client gets only responses.
@@ -258,7 +259,8 @@ function messageFilter(rpcs: readonly LoggedRpc[]): (events: Events) => Events {
 /** Whether several nodes wrote the lines, one node after the other. */
 function isGroupedByNode(events: Events): boolean {
   const writers = new Set<NodeId>();
-  let [latest, lines] = [0, 0];
+  let latest = 0;
+  let lines = 0;
   for (const writer of events.map(writerOf)) {
     if (writer === 0) continue;
     if (writer !== latest && writers.has(writer)) return false;
@@ -281,14 +283,17 @@ class LeftOvers {
   }
 
   remove(events: Events): Events {
-    const [earlier, senders] = [this.#earlier, new Set<string>()];
+    const earlier = this.#earlier;
+    const senders = new Set<string>();
     const opening = this.#opening;
     const initial = opening !== null && "last" in opening ? opening.last : null;
-    let [maxTerm, hasElection] = [(opening?.term ?? 1) - 1, false];
+    let maxTerm = (opening?.term ?? 1) - 1;
+    let hasElection = false;
     const kept = events.filter((event) => {
       const { isSequential, request = null, response, stage } = rpcOf(event) ?? {};
       if (request === null) return true;
-      const [key, isVote] = [`${request.term} ${request.from}`, "last" in request];
+      const key = `${request.term} ${request.from}`;
+      const isVote = "last" in request;
       // A failed call takes seconds to return, so it can come from any earlier test.
       if (stage === "failed" && !isSequential && earlier.size > 0) return false;
       const isAtStart = request.type !== "Append" || request.prev.index <= 1 || response?.verdict !== true;
@@ -408,7 +413,8 @@ class Translation {
     response: RpcResponse,
     event: (node: number, happened: Happened) => LogEvent,
   ): readonly LogEvent[] {
-    const [rpc, pairing] = [this.#rpcs.get(at), this.#pairings[at]];
+    const rpc = this.#rpcs.get(at);
+    const pairing = this.#pairings[at];
     const { from, stage, to } = rpc;
     const asked = pairing?.at ?? -1;
     const paired = asked < 0 ? undefined : this.#rpcs.get(asked);
@@ -474,7 +480,8 @@ function possibleChanges(rpcs: Rpcs): ReadonlyMap<number, readonly EntryId[]> {
   rpcs.forEach(({ entryKinds, request }, at) =>
     entryKinds?.forEach((kind, i) => {
       if (kind === null || request?.type !== "Append") return;
-      const [entry, previous] = [request.entries[i], request.entries[i - 1] ?? request.prev];
+      const entry = request.entries[i];
+      const previous = request.entries[i - 1] ?? request.prev;
       const isEmpty = kind !== "change" && entry.data.length === 0 && entry.term > previous.term;
       const key = `${entry.index}/${entry.term}`;
       if (!isEmpty && !found.has(key)) found.set(key, { at, entry, kind });

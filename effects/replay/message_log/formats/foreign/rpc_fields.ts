@@ -15,7 +15,8 @@ let meaningCount = 0;
 function names(...patterns: readonly string[]): Names {
   const expand = (pattern: string): readonly string[] =>
     pattern.split(" ").reduce((heads, part) => heads.flatMap((head) => part.split("|").map((end) => head + end)), [""]);
-  const [ranks, meaning] = [new Map(patterns.flatMap(expand).map((name, rank) => [name, rank])), meaningCount++];
+  const ranks = new Map(patterns.flatMap(expand).map((name, rank) => [name, rank]));
+  const meaning = meaningCount++;
   ranks.forEach((rank, name) => pushTo(MEANINGS, name, { meaning, rank }));
   return Object.assign(new Set(ranks.keys()), { meaning });
 }

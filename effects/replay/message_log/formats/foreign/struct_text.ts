@@ -204,7 +204,8 @@ export function unescape(text: string): Uint8Array {
   if (!text.includes("\\")) return utf8Of(text);
   const bytes = UTF_8.encode(text);
   // An escape is never shorter than the bytes that it stands for, so the result fits into the same array.
-  let [length, from] = [0, 0];
+  let length = 0;
+  let from = 0;
   const write = (part: string): void => {
     if (part !== "") length += UTF_8.encodeInto(part, bytes.subarray(length)).written;
   };

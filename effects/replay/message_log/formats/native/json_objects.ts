@@ -48,7 +48,8 @@ export class JsonObjectSplitter {
       if (char === "#" || text.startsWith("//", at) || text.startsWith("```", at)) break;
       if (this.#depth === 0) {
         if (char !== "{") throw this.#fail(`expected a JSON object, got ${previewJson(text.slice(at))}`, line);
-        [this.#pending, this.#firstLine] = ["", line];
+        this.#pending = "";
+        this.#firstLine = line;
       }
       const end = char === '"' ? closingQuote(text, at) : at;
       this.#pending += text.slice(at, end + 1);

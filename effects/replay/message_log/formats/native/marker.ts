@@ -48,7 +48,8 @@ const MAX_CHARS_WITH_SPACES = 16_000;
 
 /** Adds the marker to `json`, which must be an object as `JSON.stringify` writes it. */
 export function withMarker({ id, number }: LineId, json: string): string {
-  const [head, rest] = [`${MARKER_START}${id}:${number}:`, `",${escaped(json).slice(1)}`];
+  const head = `${MARKER_START}${id}:${number}:`;
+  const rest = `",${escaped(json).slice(1)}`;
   const checksum = checksumOf(head + "0".repeat(CHECKSUM_CHARS) + rest, head.length);
   return head + checksum.toString(16).padStart(CHECKSUM_CHARS, "0") + rest;
 }

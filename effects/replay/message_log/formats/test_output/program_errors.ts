@@ -65,7 +65,8 @@ export class ErrorReader {
   #begin(text: string, line: number): ProgramError | null {
     const place = this.#place?.text ? `${shortPath(this.#place.text)}: ` : "";
     const error = { line, text: place + text.trim().slice(0, MAX_ERROR_CHARS) };
-    [this.#open, this.#place] = [error, null];
+    this.#open = error;
+    this.#place = null;
     return NETWORK.test(text) || text.endsWith("Test failed") ? null : error;
   }
 }

@@ -351,7 +351,10 @@ export class TestReader {
       if (text.includes("Error Trace:")) return;
       const joined = `${assertions[last].text} ${text.trim().replace(/\s+/g, " ")}`;
       assertions[last] = { ...assertions[last], text: joined.slice(0, MAX_ASSERTION_CHARS) };
-    } else [this.#continues, this.#skipped] = [null, { line, text }];
+    } else {
+      this.#continues = null;
+      this.#skipped = { line, text };
+    }
   }
 
   /** Any further messages come from another run. */
@@ -365,7 +368,9 @@ export class TestReader {
     }
     this.sections.push({ line: this.#line, test: null, isMixed: false });
     this.#parallel.clear();
-    [this.#current, this.#continues, this.#isVerbose] = [null, null, false];
+    this.#current = null;
+    this.#continues = null;
+    this.#isVerbose = false;
   }
 
   #start(verb: string, name: string): void {
@@ -375,7 +380,8 @@ export class TestReader {
     const isMixed = [...this.#parallel].some((other) => other !== test && !name.startsWith(`${other.name}/`));
     if (isMixed) this.sections[this.sections.length - 1].isMixed = true;
     this.sections.push({ line: this.#line, test, isMixed });
-    [this.#current, this.#continues] = [test, null];
+    this.#current = test;
+    this.#continues = null;
     this.isGo = this.#reader.isGoTest = true;
     this.#steps.clear();
     this.#states.clear();
@@ -390,7 +396,8 @@ export class TestReader {
     test.name = detached(name);
     test.outcome = outcome;
     this.#parallel.delete(test);
-    [this.#current, this.#continues] = [test, null];
+    this.#current = test;
+    this.#continues = null;
   }
 
   #add(title: string): LoggedTest {

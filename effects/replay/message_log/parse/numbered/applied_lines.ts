@@ -57,6 +57,7 @@ export function withoutSuffix(text: string, suffix: string): string | null {
   if (suffix.trim() === "") return text;
   const tokensOf = (some: string): string[] => some.match(/[\w.]+|\s+|[^]/g) ?? [];
   const shapeOf = (tokens: readonly string[]): string => tokens.join("").replace(/[\w.]+/g, "w").replace(/\s+/g, " ");
-  const [tokens, expected] = [tokensOf(` ${text}`), tokensOf(suffix.trimEnd())];
+  const tokens = tokensOf(` ${text}`);
+  const expected = tokensOf(suffix.trimEnd());
   return shapeOf(tokens.splice(-expected.length)) === shapeOf(expected) ? tokens.join("").trim() : null;
 }

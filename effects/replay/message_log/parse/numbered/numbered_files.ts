@@ -89,7 +89,8 @@ export class NumberedFiles {
 
   /** Whether the places of two lines show that `line` was written before `other`. Call after all successions. */
   precedes(line: number, other: number): boolean {
-    const [a, b] = [this.fileOf(line), this.fileOf(other)];
+    const a = this.fileOf(line);
+    const b = this.fileOf(other);
     if (this.isReordered(a) || this.isReordered(b)) return false;
     return a === b ? line < other : this.#filesAfter(a).has(b) && !this.#filesAfter(b).has(a);
   }

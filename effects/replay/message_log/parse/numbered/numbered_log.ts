@@ -29,7 +29,8 @@ export class NumberedLog extends SavedLog {
 
   /** The order of a log without numbers: the steps that lack a header, and then each process in one piece. */
   override positions(): (line: number) => number {
-    const [{ excerpts, logs }, { offset }] = [this.processes, this.parts[0]];
+    const { excerpts, logs } = this.processes;
+    const { offset } = this.parts[0];
     const last = this.parts[this.parts.length - 1];
     const positions = new Uint32Array(last.offset + last.lines - offset + 1);
     let count = 0;
@@ -44,7 +45,8 @@ export class NumberedLog extends SavedLog {
 
   /** Passes the numbered lines without their markers, and the applied commands, in the order of the files. */
   override *read(take: (line: SavedLine) => boolean): Passes<number> {
-    let [wantsMore, last] = [true, 0];
+    let wantsMore = true;
+    let last = 0;
     for (const part of this.parts) {
       if (!wantsMore) break;
       const give = (text: string, line: number): void => void (wantsMore &&= take(plainLine(text, part.offset + line)));

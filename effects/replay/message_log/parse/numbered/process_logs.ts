@@ -8,7 +8,8 @@ import type { Stretch } from "./recorder_lines.ts";
 
 /** `packed` are the events to which the rows refer. */
 export function logsOfStretches(file: number, stretches: readonly Stretch[], packed: Events): ProcessLogs {
-  const [logs, unfolded]: [ProcessLog[], Events[]] = [[], []];
+  const logs: ProcessLog[] = [];
+  const unfolded: Events[] = [];
   for (const { firstRows, header, rows } of stretches.filter(({ firstRows }) => firstRows.size > 0)) {
     const starts = new Map<NodeId, Node>();
     for (const [id, row] of firstRows) {

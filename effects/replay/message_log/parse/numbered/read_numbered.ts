@@ -175,7 +175,11 @@ function parsedFileOf(
   }
   const last = scans[scans.length - 1];
   return {
-    ...{ log, reader, lines: last.file.offset + last.lines, losses: [], isInterleaved: false },
+    log,
+    reader,
+    lines: last.file.offset + last.lines,
+    losses: [],
+    isInterleaved: false,
     choice: { kind: "native", isRecorded: true, skipsText: true },
     output: new TestReader(reader, names),
     events: LazyList.concat([

@@ -32,7 +32,8 @@ export interface ScannedFiles {
 }
 
 export function* scanFiles(parts: readonly LogPart[], context: ScanContext): Passes<ScannedFiles> {
-  const [files, recorders] = [new NumberedFiles(), new Map<string, RecorderLines>()];
+  const files = new NumberedFiles();
+  const recorders = new Map<string, RecorderLines>();
   const scans: FileScan[] = [];
   let offset = 0;
   for (const part of parts) {

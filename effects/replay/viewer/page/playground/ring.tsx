@@ -46,7 +46,8 @@ function centreOf(id: number): Point {
 
 // Links and packets are pointer shortcuts. The panels offer the same actions to the keyboard.
 function Link({ a, b }: { a: number; b: number }): JSX.Element {
-  const [from, to] = [centreOf(a), centreOf(b)];
+  const from = centreOf(a);
+  const to = centreOf(b);
   const isOpen = cluster.value.isConnected(a, b);
   const line = `M${from.x} ${from.y}L${to.x} ${to.y}`;
   return (
@@ -121,9 +122,11 @@ function Packets(): JSX.Element {
   return (
     <g aria-hidden="true">
       {packets.map(({ id, message, sentAt, dueAt }) => {
-        const [from, to] = [centreOf(message.from), centreOf(message.to)];
+        const from = centreOf(message.from);
+        const to = centreOf(message.to);
         const length = Math.hypot(to.x - from.x, to.y - from.y);
-        const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
+        const dx = (to.x - from.x) / length;
+        const dy = (to.y - from.y) / length;
         const progress = Math.min(1, (cluster.value.now + phase.value - sentAt) / (dueAt - sentAt));
         const margin = TIMER_RADIUS + 12;
         const along = margin + progress * (length - 2 * margin);
