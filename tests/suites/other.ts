@@ -89,6 +89,7 @@ import "../soak/growth_test.ts";
 import "../std/strictness_test.ts";
 import "../structure/assertions_test.ts";
 import "../structure/ci_test.ts";
+import "../structure/habits_test.ts";
 import "../structure/logged_failures_test.ts";
 import "../structure/package_test.ts";
 import "../structure/parts_test.ts";
