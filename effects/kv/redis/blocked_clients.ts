@@ -8,6 +8,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
+import { allows, type Tokens } from "../../runtime/http/token.ts";
 import type { ProposeError, Session } from "../../runtime/node/contract/raft_node.ts";
 import { int } from "../commands/parse.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
@@ -21,8 +22,8 @@ import { eventsOf } from "../machine/key_changes.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";
 import { type Backend, clusterTime, errorOf, type NodeAccess } from "./backend.ts";
 import { SMALL_REPLY_BYTES, type UnreadReplies } from "./client_memory.ts";
-import type { Client } from "./client_state.ts";
-import { INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
+import { type Client, updateRights } from "./client_state.ts";
+import { INTERNAL_WRITE_ERROR, isLeftOver, NO_AUTH } from "./error_replies.ts";
 import type { RespRequest } from "./request_parser.ts";
 
 /** The log is no longer followed after this many entries without a blocked client. */
@@ -83,6 +84,7 @@ export class BlockedClients {
   readonly #access: NodeAccess;
   readonly #backend: Backend;
   readonly #unread: UnreadReplies;
+  readonly #passwords: Tokens;
   readonly #lines = new Map<string, Line>();
   /** The lines in which a client's turn may have come. */
   readonly #changed = new Set<Line>();
@@ -92,7 +94,8 @@ export class BlockedClients {
   #lastTicket = 0;
   #watch: AbortController | undefined;
 
-  constructor(access: NodeAccess, backend: Backend, unread: UnreadReplies) {
+  constructor(access: NodeAccess, backend: Backend, unread: UnreadReplies, passwords: Tokens) {
+    this.#passwords = passwords;
     this.#unread = unread;
     this.#access = access;
     this.#backend = backend;
@@ -139,6 +142,8 @@ export class BlockedClients {
   /** Once a pop is proposed, its reply overrides a timeout. Only a disconnect makes it return the elements. */
   async #attempt(waiter: Waiter, command: DataCommand, request: RespRequest, isRetry: boolean): Promise<RespReply> {
     const { client, ticket } = waiter;
+    updateRights(client, this.#passwords);
+    if (!allows(client.rights, command.isWrite ? "write" : "read")) return NO_AUTH;
     const call = { ...this.#backend.callOf([request]), isRetry };
     if (!command.isWrite) return await this.#readInTurn(call, client);
     const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;

@@ -1,11 +1,10 @@
 // Connects a client's socket to its request handler.
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
-import { rightsOf } from "../../runtime/http/token.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { error, NOTHING, type RespReply } from "../engine/reply.ts";
 import type { UnreadReplies } from "./client_memory.ts";
-import { isSubscribed } from "./client_state.ts";
+import { isSubscribed, updateRights } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
@@ -251,8 +250,9 @@ export class Connection {
 
   #push(message: RespReply): void {
     if (this.#closed) return;
-    const { client: { password }, server: { passwords, requests } } = this.#context;
-    if (rightsOf(passwords, (current) => current === password) === "none") return this.drop("its token was replaced");
+    const { client, server: { passwords, requests } } = this.#context;
+    updateRights(client, passwords);
+    if (client.rights === "none") return this.drop("its token was replaced");
     const { writer } = this.#handler;
     writer.push(message, requests.bufferBytes);
     if (this.#writing) this.#unread.hold(this, writer.unsent, true);

@@ -2,7 +2,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Rights } from "../../runtime/http/token.ts";
+import { allows, type Rights, rightsOf, type Tokens } from "../../runtime/http/token.ts";
 import type { WatchedKey } from "../engine/call.ts";
 import { error, line, type Protocol, type RespReply } from "../engine/reply.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
@@ -21,7 +21,7 @@ export interface Client {
   readonly since: number;
   /** When data last arrived. */
   lastInputAt: number;
-  /** What the password of `AUTH` allowed at that time, or what no password allowed when the client connected. */
+  /** What `password` allowed at the last call of `updateRights`. */
   rights: Rights;
   /** The configured password that `AUTH` matched. */
   password?: string;
@@ -85,6 +85,14 @@ export function newClient(
     libraryVersion: "",
     lastCommand: "",
   };
+}
+
+/** Call before serving the client, because the passwords can be replaced at any time. */
+export function updateRights(client: Client, passwords: Tokens): void {
+  const rights = rightsOf(passwords, (password) => password === client.password);
+  // The queued requests were checked against the former rights.
+  if (!allows(rights, client.rights) && O.isSome(client.transaction)) client.transaction.value.isAborted = true;
+  client.rights = rights;
 }
 
 export function isSubscribed({ topics: { channel, pattern, shard } }: Client): boolean {

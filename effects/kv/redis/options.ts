@@ -18,7 +18,7 @@ export interface RespServerOptions {
   /** The node that executes the commands. */
   readonly node: RespNode;
   /**
-   * Returns the password, if any. It is called for each `AUTH`; a change does not affect authenticated clients.
+   * Returns the password, if any. It is called often. After a change, open connections must authenticate again.
    * Default: none.
    */
   readonly password?: () => Option<string>;

@@ -15,7 +15,7 @@ import type { KvCommand } from "../machine/command.ts";
 import { kvMerging } from "../machine/merging.ts";
 import { type Action, answer, type Put, type PutBack, type ReadAction } from "./action.ts";
 import { type RequestMemory, SMALL_REPLY_BYTES } from "./client_memory.ts";
-import { type Client, isQueued, isSubscribed, tooManyWords } from "./client_state.ts";
+import { type Client, isQueued, isSubscribed, tooManyWords, updateRights } from "./client_state.ts";
 import type { CommandContext, CommandSpec, ServerContext } from "./context.ts";
 import {
   INTERNAL_READ_ERROR,
@@ -106,6 +106,7 @@ export class RequestHandler {
 
   /** Starts as many requests as the limits allow. */
   advance(): Waiting {
+    updateRights(this.#context.client, this.#context.server.passwords);
     const waiting = this.#startAll();
     this.#pipeline.startCollected();
     return waiting;

@@ -353,6 +353,11 @@ export class Acceptor implements RespServer {
     const access = { node, clock, logger, clientAddress };
     const backend = new Backend(access, limits, options.memoryBytes ?? Infinity);
     const unread = new UnreadReplies(limits.maxUnreadBytes, clock);
+    const passwords = {
+      token: options.password ?? (() => O.none),
+      readToken: options.readPassword,
+      adminToken: options.adminPassword,
+    };
     this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
     this.#context = {
       ...access,
@@ -361,17 +366,13 @@ export class Acceptor implements RespServer {
       get port() {
         return listener.addr.port;
       },
-      passwords: {
-        token: options.password ?? (() => O.none),
-        readToken: options.readPassword,
-        adminToken: options.adminPassword,
-      },
+      passwords,
       readOnlyDefault: options.readOnlyDefault ?? false,
       info: options.info ?? (() => ({})),
       backend,
       requests: new PendingRequests(limits.maxPendingBytes, clock),
       unread,
-      blocked: new BlockedClients(access, backend, unread),
+      blocked: new BlockedClients(access, backend, unread, passwords),
       subscriptions: new Subscriptions(node, logger),
       clients: this.#clients,
       counters: newCounters(),

@@ -264,16 +264,6 @@ Deno.test("unauthenticated clients have lower size limits", async () => {
   assertEquals(await redis.replies(), "-ERR Protocol error: unauthenticated bulk length\r\n");
 });
 
-Deno.test("clients stay authenticated when the password changes", async () => {
-  let password = O.some("old");
-  const redis = new TestClient({ password: () => password });
-  await redis.ask("AUTH old");
-  password = O.some("new");
-  assertEquals(await redis.ask("PING"), "+PONG\r\n");
-  assertEquals(await redis.ask("AUTH old"), WRONG);
-  assertEquals(await redis.ask("AUTH new"), "+OK\r\n");
-});
-
 Deno.test("CLIENT INFO and CLIENT LIST describe connections", async () => {
   const redis = new TestClient();
   redis.clock.time = 12_345;

@@ -133,6 +133,50 @@ Deno.test("a subscription ends when its token is replaced", async () => {
   await setup.server.close();
 });
 
+Deno.test("an open connection loses its rights when its password is replaced, until it authenticates again", async () => {
+  let password = "old";
+  const setup = new Setup({ password: () => O.some(password) });
+  const client = await setup.connect();
+  await ask(client, "AUTH old\nSET k v\n");
+  password = "new";
+  assertMatch(await ask(client, "GET k\nFLUSHALL\n"), /^-NOAUTH.* -NOAUTH/);
+  assertEquals(await ask(client, "AUTH new\nGET k\n"), "+OK $1 v");
+  await setup.server.close();
+});
+
+Deno.test("a connection from before the first password must authenticate", async () => {
+  let password: O.Option<string> = O.none;
+  const setup = new Setup({ password: () => password });
+  const client = await setup.connect();
+  await ask(client, "SET k v\n");
+  password = O.some("new");
+  assertMatch(await ask(client, "GET k\n"), /^-NOAUTH/);
+  await setup.server.close();
+});
+
+Deno.test("a transaction does not execute the writes that it queued before its password became read-only", async () => {
+  let passwords = ["a", "b"];
+  const setup = new Setup({ password: () => O.some(passwords[0]), readPassword: () => O.some(passwords[1]) });
+  const client = await setup.connect();
+  await ask(client, "AUTH a\nMULTI\nSET k v\n");
+  passwords = ["b", "a"];
+  assertMatch(await ask(client, "EXEC\nEXISTS k\n"), /^-EXECABORT.* :0$/);
+  await setup.server.close();
+});
+
+Deno.test("a blocked client whose password is replaced takes no element", async () => {
+  let password = "old";
+  const setup = new Setup({ password: () => O.some(password) });
+  const [blocked, writer] = [await setup.connect(), await setup.connect()];
+  await ask(blocked, "AUTH old\nBLPOP q 0\n");
+  password = "new";
+  await ask(writer, "AUTH new\nRPUSH q a\n");
+  await settle();
+  assertMatch(take(blocked), /^-NOAUTH/);
+  assertEquals(await ask(writer, "LLEN q\n"), ":1");
+  await setup.server.close();
+});
+
 Deno.test("HELLO with a syntax error does not authenticate", async () => {
   const { setup } = await withTokens();
   assertMatch(await ask(await setup.connect(), "HELLO 3 AUTH default w BAD\nGET k\n"), /Syntax error.* -NOAUTH/);

@@ -72,7 +72,7 @@ export class TestClient {
       backend,
       requests: new PendingRequests(limits.maxPendingBytes, this.clock),
       unread,
-      blocked: new BlockedClients(access, backend, unread),
+      blocked: new BlockedClients(access, backend, unread, { token: password }),
       subscriptions: new Subscriptions(this.node, silentLogger),
       clients,
       counters: newCounters(),
