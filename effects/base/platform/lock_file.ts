@@ -25,7 +25,7 @@ export interface LockedFile {
 
 export interface OpenLock {
   readonly release: () => void;
-  /** Absent in a worker thread of Bun, which hides the descriptor. It must not be used after `release`. */
+  /** It must not be used after `release`. */
   readonly file?: LockedFile;
 }
 
@@ -154,7 +154,11 @@ function lockedInDeno(file: Deno.FsFile): LockedFile {
 
 /** A lock that lasts until the descriptor is closed. */
 function heldBy(descriptor: number): OpenLock {
-  const file: LockedFile = {
+  return { release: closer(descriptor), file: lockedFileOf(descriptor) };
+}
+
+function lockedFileOf(descriptor: number): LockedFile {
+  return {
     read(length): Uint8Array {
       const bytes = new Uint8Array(length);
       return bytes.subarray(0, fs.readSync(descriptor, bytes, 0, length, 0));
@@ -165,7 +169,6 @@ function heldBy(descriptor: number): OpenLock {
       fsyncDescriptor(descriptor);
     },
   };
-  return { release: closer(descriptor), file };
 }
 
 /**
@@ -255,10 +258,28 @@ function ownedByThread(file: number): OpenLock {
   }
   if (isDuplicated) fs.closeSync(file);
   return {
+    file: reopenedFile(path),
     release(): void {
       writer.end();
       if (!isDuplicated) fs.closeSync(file);
     },
+  };
+}
+
+/** For a lock whose descriptor is hidden. On Linux, a lock does not keep other descriptors from using the file. */
+function reopenedFile(path: string): LockedFile {
+  function use<A>(operation: (file: LockedFile) => A): A {
+    const descriptor = fs.openSync(path, fs.constants.O_RDWR);
+    try {
+      return operation(lockedFileOf(descriptor));
+    } finally {
+      fs.closeSync(descriptor);
+    }
+  }
+  return {
+    read: (length) => use((file) => file.read(length)),
+    write: (bytes) => use((file) => file.write(bytes)),
+    clear: () => use((file) => file.clear()),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
 import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
+import { describeFileError } from "../../base/input/file_error.ts";
 import type { OpenLock } from "../../base/platform/lock_file.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
@@ -172,29 +173,82 @@ class StorageFile {
   /** A crash leaves either the old content or the new one. */
   async #replace(content: Bytes): Promise<void> {
     const temporary = `${this.#location.name}.new`;
+    const original = `${temporary}.link`;
     await this.#checkPath();
+    let keepsOriginal: boolean;
     try {
+      // A leftover may be a symbolic link, or belong to another user.
+      for (const name of [temporary, original]) this.#removeQuietly(name);
       await this.#writeReplacement(temporary, content);
       await this.#checkPath(); // the rename must not destroy a file that another program has put there meanwhile
+      keepsOriginal = this.#linkIfShared(temporary, original);
       this.#renameReplacement(temporary);
     } catch (error) {
-      O.tryCatch(() => this.#disk.remove(temporary)); // it may have filled the disk
+      for (const name of [temporary, original]) this.#removeQuietly(name); // the replacement may have filled the disk
       throw error;
     }
+    await this.#adoptReplacement(content);
+    if (keepsOriginal) await this.#returnToOriginal(original, content);
+  }
+
+  /** Continues with the file that has just been renamed to the storage's path. */
+  async #adoptReplacement(content: Bytes): Promise<void> {
     this.#openFile();
     this.#end = content.length;
     await this.#disk.syncFolder("");
     await this.#checkPath();
   }
 
+  /** Writes the snapshot into the inode that has the access rights. The snapshot is already durable in another one. */
+  async #returnToOriginal(original: string, content: Bytes): Promise<void> {
+    try {
+      const file = this.#replacement = this.#disk.open(original);
+      file.truncate(0);
+      await writeDurably(file, content, 0);
+    } catch (error) {
+      this.#closeFiles();
+      this.#removeQuietly(original);
+      return this.#warnOfAccess(error);
+    }
+    await this.#checkPath();
+    this.#renameReplacement(original);
+    await this.#adoptReplacement(content);
+  }
+
+  #linkIfShared(replacement: string, link: string): boolean {
+    this.#checkOpen();
+    try {
+      return this.#location.linkIfShared(replacement, link);
+    } catch (error) {
+      this.#warnOfAccess(error);
+      return false;
+    }
+  }
+
+  /** Some file systems refuse every change of access rights, which must not stop a host. */
+  #warnOfAccess(error: unknown): void {
+    this.#checkOpen();
+    this.#warn(`A snapshot cannot keep the mode of ${this.#location.path}: ${describeFileError(error)}.`);
+  }
+
+  #removeQuietly(name: string): void {
+    try {
+      this.#disk.remove(name);
+    } catch {
+      // There is usually no such file.
+    }
+  }
+
   async #writeReplacement(temporary: string, content: Bytes): Promise<void> {
     const { copyAccess, path } = this.#location;
-    O.tryCatch(() => this.#disk.remove(temporary)); // a leftover may be a link, or belong to another user
     try {
       const file = this.#replacement = this.#disk.open(temporary, { create: true });
       file.truncate(0);
-      const problem = copyAccess(temporary);
-      if (problem !== null) this.#warn(`A snapshot cannot keep the mode of ${path}: ${problem}.`);
+      try {
+        copyAccess(temporary);
+      } catch (error) {
+        this.#warnOfAccess(error);
+      }
       await writeDurably(file, content, 0);
     } catch (error) {
       const remedy = `Writing ${path} anew needs ${content.length} bytes of free space beside the old file. ` +

@@ -13,7 +13,7 @@ import { renameFile } from "../../base/platform/fsync.ts";
 import type { OpenLock } from "../../base/platform/lock_file.ts";
 import { mayRead } from "../../base/platform/permissions.ts";
 import { withSpareFiles } from "../../base/platform/spare_files.ts";
-import { copyAccess } from "./access.ts";
+import { copyAccess, linkIfShared } from "./access.ts";
 
 /** As in Linux, which then reports a loop. */
 const MAX_LINKS = 40;
@@ -38,8 +38,10 @@ export interface Location extends Place {
   readonly lock: () => Option<OpenLock>;
   /** Finds the file that a start would open now. */
   readonly find: () => FoundFile | "missing" | "forbidden";
-  /** Gives another file of the directory the mode and owner of this one. Returns why the mode differs, or null. */
-  readonly copyAccess: (name: string) => string | null;
+  /** Gives another file of the directory the mode and owner of this one, as far as `access.ts` allows. */
+  readonly copyAccess: (replacement: string) => void;
+  /** Gives this file the second name `link` and returns true, if only its inode can keep its access rights. */
+  readonly linkIfShared: (replacement: string, link: string) => boolean;
 }
 
 export function systemLocation(path: string): Location {
@@ -52,12 +54,14 @@ export function systemLocation(path: string): Location {
   const paths = [...new Set([given, target, real, path])].filter((one) => one === target || mayRead(one));
   const directory = pinDirectory(dirname(target), [dirname(path)]);
   const name = basename(target);
+  const pathOf = (file: string): string => join(directory(), file);
   return {
     ...placeIn(directory, name),
     path,
     lock: () => systemLock(`${directory()}/${name}.lock`),
     find: () => findFirst(paths),
-    copyAccess: (other) => copyAccess(join(directory(), name), join(directory(), other)),
+    copyAccess: (replacement) => copyAccess(pathOf(name), pathOf(replacement)),
+    linkIfShared: (replacement, link) => linkIfShared(pathOf(name), pathOf(replacement), pathOf(link)),
   };
 }
 

@@ -26,7 +26,7 @@ function locationOn(disk: Disk): Location {
   const place = { disk, name: NAME };
   const find: Location["find"] = () => ({ id: "", size: disk.open(NAME).size(), place: () => place });
   const lock: Location["lock"] = () => O.map((release: () => void) => ({ release }))(disk.lock(`${NAME}.lock`));
-  return { ...place, path: NAME, find, lock, copyAccess: () => null };
+  return { ...place, path: NAME, find, lock, copyAccess() {}, linkIfShared: () => false };
 }
 
 function open(disk: Disk, isNew = false): Promise<HostStorage> {

@@ -149,6 +149,20 @@ test("a snapshot succeeds after a link to the directory was deleted", async () =
   assertEquals(statSync(`${volume}/node`).mode & 0o777, 0o640);
 });
 
+test("a snapshot keeps the inode of a file with group bits, because those may stand for an ACL", async () => {
+  if (Deno.build.os === "windows") return;
+  const directory = tempDirectory();
+  const path = `${directory}/node`;
+  const storage = await openFileStorage(path, { isNew: true });
+  chmodSync(path, 0o660);
+  using original = Deno.openSync(path); // keeps the inode's number from being used again
+  for (const write of [snapshot(1, "first"), snapshot(2, "second"), vote(3)]) await storage.write(write);
+  storage.close();
+  assertEquals([statSync(path).ino, statSync(path).mode & 0o777], [original.statSync().ino, 0o660]);
+  assertEquals(await reopen(path), [snapshot(2, "second"), vote(3)]);
+  assertEquals([...Deno.readDirSync(directory)].map(({ name }) => name).sort(), ["node", "node.lock"]);
+});
+
 test("a file that was emptied after a write is refused, until the node is created anew", async () => {
   for (const [write, blank] of [[vote(1), "\n"], [snapshot(1, "state"), "\r\n"], [vote(1), "\ufeff\n \n "]] as const) {
     const path = await newFile();

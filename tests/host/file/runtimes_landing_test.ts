@@ -43,6 +43,22 @@ landingTest("a running node excludes a second process, and a killed one leaves i
   }
 });
 
+landingTest("a worker thread of Bun refuses an emptied file", async () => {
+  const bun = await find(["bun"]);
+  if (bun === undefined) return;
+  const directory = tempDirectory();
+  const script = `${directory}/program.mjs`;
+  Deno.writeTextFileSync(script, await bundle(new URL("./", import.meta.url), "program.ts"));
+  const inWorker = `const { Worker } = require("node:worker_threads");
+    new Worker(${JSON.stringify(script)}, { argv: [${JSON.stringify(directory)}, "old"] })
+      .on("error", (error) => console.error(error.message));`;
+  Deno.writeTextFileSync(`${directory}/main.cjs`, inWorker);
+  Deno.writeTextFileSync(`${directory}/node.jsonl`, "\n");
+  assertEquals((await runProcess(bun, [`${directory}/main.cjs`])).stdout, "1\n");
+  Deno.writeTextFileSync(`${directory}/node.jsonl`, "\n");
+  assertStringIncludes((await runProcess(bun, [`${directory}/main.cjs`])).stderr, "node.jsonl was emptied");
+});
+
 releaseTest("the file storage passes checkStorage in each runtime", async () => {
   for (const command of await commands()) {
     const { stderr, stdout } = await runProcess(...command(tempDirectory(), "check"));
