@@ -14,7 +14,7 @@ import { type OpenLock, openLock } from "../platform/lock_file.ts";
 import { mayRead } from "../platform/permissions.ts";
 import { LockedDirectories } from "./locked_directories.ts";
 import { SYSTEM_PATHS } from "./system_paths.ts";
-import { IS_UNLINKED } from "./unlinked.ts";
+import { IS_UNLINKED, isSameInode } from "./unlinked.ts";
 import { lacksInodes, volumeSpace } from "./volume.ts";
 import { holdSpareFiles, withSpareFiles } from "../platform/spare_files.ts";
 
@@ -135,12 +135,13 @@ class SystemFile implements DiskFile {
     return this.#names().every((name) => this.#isGoneFrom(name));
   }
 
-  // Some file systems count no links, and others renumber inodes, so neither alone shows that a file was replaced.
   #isGoneFrom(name: string): boolean {
     try {
-      const named = fs.statSync(name);
-      const own = fs.fstatSync(this.#file);
-      return own.nlink === 0 && own.ino !== named.ino;
+      const named = fs.statSync(name, { bigint: true });
+      const own = fs.fstatSync(this.#file, { bigint: true });
+      if (isSameInode(own, named)) return false;
+      // Some file systems renumber inodes. The file then still has a link and the same times, which no copy has.
+      return own.nlink === 0n || own.ctimeNs !== named.ctimeNs || own.birthtimeNs !== named.birthtimeNs;
     } catch (error) {
       return codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR"; // A lack of permission proves nothing.
     }

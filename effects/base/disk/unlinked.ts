@@ -1,4 +1,4 @@
-// Lets a file of the real file system, and a storage or database on it, report that it was deleted while it is open.
+// Lets a file of the real file system, and a storage or database on it, report that it was deleted, moved or replaced while it is open.
 import fs from "node:fs";
 import { resolve } from "node:path";
 
@@ -36,4 +36,23 @@ export function isMissing(path: string): boolean {
   } catch {
     return false;
   }
+}
+
+export function isSameInode(a: fs.BigIntStats, b: fs.BigIntStats): boolean {
+  return a.dev === b.dev && a.ino === b.ino;
+}
+
+/**
+ * For an open file whose descriptor is out of reach, as that of SQLite is. Returns a function that finds out whether the file
+ * that is now at `path` has since been deleted, moved or replaced.
+ */
+export function watchPath(path: string): () => boolean {
+  const names = namesOf(path);
+  const own = fs.statSync(path, { bigint: true });
+  function isGoneFrom(name: string): boolean {
+    const named = fs.statSync(name, { bigint: true, throwIfNoEntry: false });
+    // Some file systems renumber inodes, but that changes no time of creation.
+    return named === undefined || (!isSameInode(own, named) && own.birthtimeNs !== named.birthtimeNs);
+  }
+  return () => names.every(isGoneFrom);
 }

@@ -1,10 +1,14 @@
 // Creates data directories that only their owner can access.
 import fs from "node:fs";
 import { dirname } from "node:path";
+import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { restrictOnWindows } from "../platform/windows_access.ts";
 import { BadInput } from "./bad_input.ts";
 import { codeOf, describeFileError, isForbidden, withAccessAdvice } from "./file_error.ts";
+
+const OWNER_ONLY = 0o700;
 
 /** Creates the directory if it does not exist. `option` names the flag in error messages. */
 export function createDataDir(path: string, option: string): Either<BadInput, void> {
@@ -27,10 +31,11 @@ export function createDataDir(path: string, option: string): Either<BadInput, vo
  */
 export function makeDirectory(path: string, makeParent?: (parent: string) => void): boolean {
   try {
-    fs.mkdirSync(path, { mode: 0o700 });
-    return true;
+    fs.mkdirSync(path, { mode: OWNER_ONLY });
   } catch (error) {
     if (codeOf(error) === "ENOENT") makeParent?.(dirname(path));
-    return fs.mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
+    if (fs.mkdirSync(path, { recursive: true, mode: OWNER_ONLY }) === undefined) return false;
   }
+  if (process.platform === "win32") restrictOnWindows(path);
+  return true;
 }

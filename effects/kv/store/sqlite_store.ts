@@ -16,7 +16,7 @@ import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { type Durability, type Restored, StateCorruption, type SystemRecord } from "../../machine/state_machine.ts";
-import { IS_UNLINKED, isMissing, namesOf } from "../../base/disk/unlinked.ts";
+import { IS_UNLINKED, watchPath } from "../../base/disk/unlinked.ts";
 import { NO_SPACE } from "../../base/input/no_space.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
@@ -429,18 +429,18 @@ export class ReadingConnection {
   readonly #readers: PairReader[] = [];
   #inTransaction = false;
   #isClosed = false;
-  readonly #names: readonly string[];
+  readonly #isGone: () => boolean;
   readonly path: string;
 
   constructor(path: string, cacheBytes: number) {
     this.path = path;
-    this.#names = namesOf(path);
     this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
+    this.#isGone = watchPath(path);
   }
 
-  /** Whether the file was deleted by someone else. The store closes its reader before it removes a database. */
+  /** Whether the file was deleted or replaced by someone else. The store closes its reader before it removes a database. */
   get isUnlinked(): boolean {
-    return !this.#isClosed && this.#names.every(isMissing);
+    return !this.#isClosed && this.#isGone();
   }
 
   /** Returns the reader for a family, starting a transaction if none is open. */

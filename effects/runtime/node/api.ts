@@ -260,6 +260,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   async close(options?: { readonly transferLeadership?: boolean }): Promise<void> {
     // The options are not checked, because a shutdown must never be refused.
     if (options?.transferLeadership !== false) return await closeGracefully(this.#node, {});
+    const replacing = this.#node.deletedFiles.beforeClose();
+    if (replacing !== undefined) await replacing;
     this.#node.stop({ type: "Closed" });
     await this.stopped;
   }

@@ -13,7 +13,7 @@ export interface PendingWork {
 
 type ClosingNode = Pick<
   RunningNode<never, unknown, never, unknown>,
-  "context" | "forming" | "leadership" | "stop" | "stopped"
+  "context" | "deletedFiles" | "forming" | "leadership" | "stop" | "stopped"
 >;
 
 /** How long a closing leader keeps serving after it has transferred leadership. */
@@ -21,7 +21,7 @@ const MAX_LINGER_MS = 100;
 
 /** Each step has its own time limit. One with nothing to do returns no promise, so a plain follower stops at once. */
 export async function closeGracefully(node: ClosingNode, { drain, endJob }: PendingWork): Promise<void> {
-  for (const step of [endJob, drain, leave, transferLeadership]) {
+  for (const step of [endJob, drain, leave, transferLeadership, replaceDeletedFiles]) {
     const pending = step?.(node);
     if (pending !== undefined) await pending;
   }
@@ -43,4 +43,8 @@ function transferLeadership({ context, leadership }: ClosingNode): Promise<void>
   if (O.isNone(engine.node.own.transfer)) return undefined;
   // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
   return transferred.then(() => wait(Math.min(settings.tickMs, MAX_LINGER_MS), clock, signal));
+}
+
+function replaceDeletedFiles({ deletedFiles }: ClosingNode): Promise<void> | undefined {
+  return deletedFiles.beforeClose();
 }

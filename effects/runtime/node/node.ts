@@ -71,6 +71,7 @@ import type { CompleteSettings } from "./contract/settings.ts";
 import { Transfers } from "./leadership/transfers.ts";
 import { SnapshotOffers } from "./replica/snapshot_offers.ts";
 import { MachineSnapshots } from "./replica/snapshots.ts";
+import { DeletedFiles } from "./replica/deleted_files.ts";
 import { Compaction } from "./replica/compaction.ts";
 import type { SystemState } from "./state/system_state.ts";
 import { PauseDetector, Ticker } from "./state/ticker.ts";
@@ -128,6 +129,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly probes: PeerProbes;
   readonly disk: DiskWatch;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
+  readonly deletedFiles: DeletedFiles;
   readonly #marks: Marks | null;
   readonly compaction: Compaction<Command, Reply, Query, Answer>;
   readonly integrity: Integrity;
@@ -228,6 +230,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       { ...context, applier, disk, machine, network, offers, onOutrun },
       node.snapshot,
     );
+    this.deletedFiles = new DeletedFiles({ ...context, machine, snapshots });
     const marks = this.#marks = startMarks({ ...context, applier, cluster, disk, machine, network, snapshots });
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({
@@ -670,6 +673,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       this.leaderWork.renew();
       this.stamping.tick();
       if (isActive) {
+        this.deletedFiles.tick(now);
         this.snapshots.tick();
         this.compaction.tick();
       }

@@ -2,7 +2,7 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { contentOf } from "../../base/disk/content_of.ts";
-import { type Disk, type DiskFile, type DiskSpace, vacate } from "../../base/disk/disk.ts";
+import { type Disk, DiskError, type DiskFile, type DiskSpace, vacate } from "../../base/disk/disk.ts";
 
 export class Folder {
   readonly #disk: Disk;
@@ -25,8 +25,28 @@ export class Folder {
     return this.#disk.list(this.#path);
   }
 
+  /** Returns null if the directory cannot be read now, as in a process that has run out of file descriptors. */
+  tryToList(): readonly string[] | null {
+    try {
+      return this.list();
+    } catch (error) {
+      if (error instanceof DiskError) return null;
+      throw error;
+    }
+  }
+
   open(name: string): DiskFile {
     return this.#disk.open(this.#at(name));
+  }
+
+  /** Returns null if the file is missing. */
+  openIfPresent(name: string): DiskFile | null {
+    try {
+      return this.open(name);
+    } catch (error) {
+      if (isNotFound(error)) return null;
+      throw error;
+    }
   }
 
   /** Opens a file, creating it if necessary. Existing content is kept. */
@@ -48,8 +68,13 @@ export class Folder {
     return contentOf(this.open(name), length);
   }
 
+  /** Does nothing if another program has already deleted the file. */
   remove(name: string): void {
-    this.#disk.remove(this.#at(name));
+    try {
+      this.#disk.remove(this.#at(name));
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+    }
   }
 
   /** Fsyncs the directory. */
@@ -73,4 +98,8 @@ export class Folder {
   #at(name: string): string {
     return this.#path === "" ? name : `${this.#path}/${name}`;
   }
+}
+
+function isNotFound(error: unknown): boolean {
+  return error instanceof DiskError && error.kind === "NotFound";
 }

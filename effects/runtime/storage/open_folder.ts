@@ -13,6 +13,7 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { LOG_HEADROOM } from "./log_headroom.ts";
 import type { DiskSpace } from "../../base/disk/disk.ts";
 import { IS_UNLINKED } from "../../base/disk/unlinked.ts";
+import { CHECK_FILES } from "./file_check.ts";
 import type { Folder } from "./folder.ts";
 import { damaged, storageError, StorageHealth } from "./health.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
@@ -352,6 +353,15 @@ class OpenFileStorage implements OpenStorage {
 
   [DELETE_UNINSTALLED](at: EntryId): void {
     this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at));
+  }
+
+  [CHECK_FILES](): readonly string[] {
+    const { folder, segments, snapshots } = this.#parts;
+    if (segments.isUnlinked) return []; // the whole directory is gone, so no file can be replaced
+    this.#attempt(() => segments.checkSoleWriter());
+    const needed = [...segments.closedNames, snapshots.newestName].filter((name) => name !== undefined);
+    const names = needed.length === 0 ? null : folder.tryToList();
+    return names === null ? [] : needed.filter((name) => !names.includes(name));
   }
 
   [LOG_HEADROOM](): number {

@@ -1,6 +1,9 @@
 // Both shells keep writing to their directory when the path that named it no longer leads there.
 import { assertEquals } from "@std/assert";
+import { cpSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { isUnlinked } from "../../../effects/base/disk/unlinked.ts";
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -59,6 +62,26 @@ test("snapshots outlast a deleted link, and a working directory that is deleted,
   const { stderr, stdout } = await runDeno(["run", "-qA", config, `${root}/main.js`, root]);
   const changes = ["release deleted", "link deleted", "working directory changed", "working directory renamed"];
   assertEquals(stdout.trim().split("\n"), changes.map((name) => `${name} 1 1 3 false`), stderr);
+});
+
+test("a log and an SQLite store notice that their directory was swapped for a copy, and that it was put back", async () => {
+  const root = tempDirectory();
+  const log = right(await fileStorage(`${root}/data/raft`).open());
+  const store = right(await sqliteStore({ folder: `${root}/data/kv` }));
+  const areUnlinked = () => [isUnlinked(log), isUnlinked(store.durability)];
+  try {
+    await delay(20); // file times have a resolution of a few milliseconds
+    cpSync(`${root}/data`, `${root}/copy`, { recursive: true, preserveTimestamps: true });
+    assertEquals(areUnlinked(), [false, false]);
+    Deno.renameSync(`${root}/data`, `${root}/old`);
+    Deno.renameSync(`${root}/copy`, `${root}/data`);
+    assertEquals(areUnlinked(), [true, true]);
+    Deno.renameSync(`${root}/data`, `${root}/copy`);
+    Deno.renameSync(`${root}/old`, `${root}/data`);
+    assertEquals(areUnlinked(), [false, false]);
+  } finally {
+    await Promise.all([log.close(), store.close()]);
+  }
 });
 
 test("an SQLite store tells a deleted link from a deleted directory", async () => {

@@ -8,6 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
 import { DiskError } from "../../../effects/base/disk/disk.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
+import { makeDirectory } from "../../../effects/base/input/data_dir.ts";
 import { openLock } from "../../../effects/base/platform/lock_file.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left } from "../../support/either.ts";
@@ -146,6 +147,19 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     });
     await assertRejects(() => file.sync(), DiskError);
     assertEquals(inodes, [fs.statSync(`${folder}/log`).ino]);
+  });
+
+  it("on Windows, a new data directory loses its inherited permissions, and an existing one keeps them", () => {
+    if (!isGranted("run")) return;
+    const calls: string[] = [];
+    replace(process, "platform", "win32");
+    replace(childProcess, "spawnSync", (program: string, args: string[]) => {
+      calls.push([program, ...args].join(" "));
+      return { status: 0 };
+    });
+    for (let i = 0; i < 2; i++) makeDirectory(`${folder}/data`);
+    const grants = "*S-1-3-4:(OI)(CI)F *S-1-5-18:(OI)(CI)F *S-1-5-32-544:(OI)(CI)F";
+    assertEquals(calls, [`icacls ${folder}/data /inheritance:r /grant:r ${grants}`]);
   });
 
   it("in Bun on macOS, every sync flushes the drive's cache, or the storage does not open", async () => {

@@ -311,6 +311,13 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     engine.deliver({ type: "SnapshotStatus", peer, arrived });
   }
 
+  /** Call when another program has deleted the latest snapshot's file. The reducer then no longer tries to send it. */
+  withdrawIfDeleted(): void {
+    if (O.isNone(this.#latest) || this.has(this.#latest.value)) return;
+    this.#latest = O.none;
+    this.#parts.engine.deliver({ type: "SnapshotUnavailable" });
+  }
+
   /** Verifies the latest snapshot file, and replaces it with a new snapshot if it is corrupt. */
   async scrub(): Promise<void> {
     if (!await this.#verifyLatest()) await this.make();

@@ -1,12 +1,14 @@
 // Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
 import type { DiskFile } from "../../../base/disk/disk.ts";
 import { isUnlinked } from "../../../base/disk/unlinked.ts";
+import { announcedLength, FRAME_HEADER } from "../../../wire/frame.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
 import { frameChecksum } from "../file_header.ts";
 import { isDiskFull, type StorageHealth } from "../health.ts";
+import { StorageFailure } from "../storage.ts";
 import { segmentKind } from "./list_segments.ts";
-import { beginRecord, sealRecord } from "./record.ts";
+import { beginRecord, recordAt, sealRecord } from "./record.ts";
 import {
   SEGMENT_HEADER,
   type SegmentEnd,
@@ -82,6 +84,8 @@ export class Segments {
   #next: NextSegment | null = null;
   /** Whether the last record marks a clean shutdown. */
   #sealed: boolean;
+  /** The buffer of `checkSoleWriter`. */
+  readonly #nextHeader = new Uint8Array(FRAME_HEADER);
 
   /** Resumes appending to `current`, which must be durable up to its end. */
   constructor(
@@ -124,8 +128,33 @@ export class Segments {
     return this.#chain;
   }
 
+  /** The files of the earlier segments that the log still needs. */
+  get closedNames(): readonly string[] {
+    return this.#closed.names;
+  }
+
+  /**
+   * Throws if another process has continued the log, which happens on a file system whose locks do not exclude. Every start
+   * appends a record, so the process that was first finds that before it would overwrite it.
+   */
+  checkSoleWriter(): void {
+    const header = this.#nextHeader;
+    if (this.#file.read(header, this.#end) < header.length || header.every((byte) => byte === 0)) return;
+    const length = announcedLength(header, this.#file.size() - this.#end);
+    if (typeof length !== "number") return;
+    const bytes = new Uint8Array(FRAME_HEADER + length);
+    this.#file.read(bytes, this.#end);
+    const record = recordAt(bytes, 0);
+    if (record?.previous !== this.#chain || record.position !== this.position) return;
+    const path = this.#folder.show(segmentName(this.#sequence));
+    const message = `Another process has written to ${path} although this one holds the lock, so file locks do not ` +
+      "exclude processes on this file system. Give each node its own directory on a local disk.";
+    throw new StorageFailure({ type: "Locked", path, message });
+  }
+
   /** Seals the record in `writer` and writes it to the current segment. */
   append(writer: Writer): void {
+    this.checkSoleWriter();
     const { position, synced } = this;
     const previous = this.#chain;
     const record = sealRecord(writer, { previous, position, synced });
@@ -142,6 +171,7 @@ export class Segments {
     const chain = this.#chain;
     const end = this.#end;
     if (end < this.#limit || next === null || !next.isReady || this.#previous !== null) return;
+    this.checkSoleWriter();
     const { sequence, size, file } = next;
     const start = this.position;
     file.write(segmentHeader({ sequence, chain, owner: log.owner, start, size }), 0);
@@ -333,6 +363,10 @@ class ClosedSegments {
     return this.#segments.length;
   }
 
+  get names(): readonly string[] {
+    return this.#segments.map(({ sequence }) => segmentName(sequence));
+  }
+
   add({ sequence, last }: ClosedSegment): void {
     this.#segments = [...this.#segments, { sequence, last }];
   }
@@ -342,10 +376,6 @@ class ClosedSegments {
     this.#segments = this.#segments.map(({ sequence, last }) => ({ sequence, last: Math.min(last, index) }));
   }
 
-  /**
-   * Deletes the oldest segment if durable compaction up to `index` covers it. Deletion is slow, so each call deletes at
-   * most one.
-   */
   /** Whether compaction up to `index` has made the oldest segment obsolete. */
   hasObsolete(index: number): boolean {
     return this.#segments.length > 0 && this.#segments[0].last <= index;

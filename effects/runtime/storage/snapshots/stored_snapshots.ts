@@ -51,6 +51,11 @@ export class StoredSnapshots {
     for (const snapshot of found) this.#all.set(key(snapshot.snapshot), snapshot);
   }
 
+  /** The file from which the next start would begin, if there is one. */
+  get newestName(): string | undefined {
+    return this.#all.get(key(this.#newest))?.name;
+  }
+
   /** Returns the snapshot that covers the log up to `to`, or `ORIGIN` if there is none. */
   covering(to: EntryId): EntryId {
     return this.#newest.index >= to.index ? this.#newest : ORIGIN;
@@ -101,8 +106,8 @@ export class StoredSnapshots {
   open(at: EntryId): Option<SnapshotFile> {
     const found = this.#all.get(key(at));
     if (found === undefined) return O.none;
-    const file = this.health.attempt(() => this.folder.open(found.name));
-    return O.some(new OpenSnapshot(this, found, file));
+    const file = this.health.attempt(() => this.folder.openIfPresent(found.name));
+    return file === null ? O.none : O.some(new OpenSnapshot(this, found, file));
   }
 
   /** See `OpenStorage.takeSnapshot`. The temporary name makes recovery delete what a crash leaves of the file. */
