@@ -15,6 +15,7 @@ import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import type { Disk, DiskFile } from "../../base/disk/disk.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
+import { PLAINTEXT_HEADER } from "../../runtime/http/access_policy.ts";
 import { readRecords } from "../../runtime/node/state/system_state.ts";
 import { attempt, attemptNow, type Problem, reasonOf } from "../../base/problem.ts";
 import { systemRandom } from "../../base/random/random.ts";
@@ -106,6 +107,7 @@ function requestBackup(
 ): TaskEither<Problem, Download> {
   const { http: address } = options;
   const url = `${schemeOf(options)}://${address}/backup`;
+  const headers = { ...authorizationHeaders(token), ...options.insecure && { [PLAINTEXT_HEADER]: "true" } };
   return pipe(
     TE.tryCatch(
       async () => {
@@ -116,7 +118,7 @@ function requestBackup(
           throw new Failure(`Cannot take a backup from ${address}: ${why}`);
         });
         try {
-          return await Promise.race([gaveUp, parts.ask(url, authorizationHeaders(token), request.signal)]);
+          return await Promise.race([gaveUp, parts.ask(url, headers, request.signal)]);
         } finally {
           watch.abort();
         }

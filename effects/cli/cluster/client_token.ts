@@ -7,6 +7,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { fetchTrusting } from "../../runtime/http/server_certificate.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import { bearer } from "../../runtime/http/bearer.ts";
+import { fetchDirectly, isPlainLoopback } from "../../runtime/http/direct_fetch.ts";
 import { tokenFile } from "../../runtime/http/token.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { readPem } from "../../base/input/text_file.ts";
@@ -52,8 +53,10 @@ export function schemeOf({ tls, tlsCa }: TlsChoice): "http" | "https" {
 export async function fetchFromNode(choice: TlsChoice, url: string, init: RequestInit): Promise<Response> {
   const ca = choice.tlsCa === undefined ? E.right(undefined) : readPem(choice.tlsCa);
   if (E.isLeft(ca)) throw new BadInput(ca.left);
+  const target = url.replace(/^http:/, `${schemeOf(choice)}:`);
+  const options: RequestInit = { ...init, redirect: "error" };
   try {
-    return await fetchTrusting(ca.right, url.replace(/^http:/, `${schemeOf(choice)}:`), { ...init, redirect: "error" });
+    return await (isPlainLoopback(target) ? fetchDirectly(target, options) : fetchTrusting(ca.right, target, options));
   } catch (error) {
     const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
     const advice = TLS_ADVICE.find(([symptom]) => symptom.test(why))?.[1];

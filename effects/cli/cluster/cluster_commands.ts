@@ -80,7 +80,7 @@ export const backupCommand: CliCommand<typeof backupOptions> = command({
     "address of its `monitor` option.",
   examples: [
     "deno run -A effects/cli.ts backup monday.backup --http 127.0.0.1:6480",
-    "deno run -A effects/cli.ts backup monday.backup --http db1:8080 --token-file token --json",
+    "deno run -A effects/cli.ts backup monday.backup --http db1:8080 --tls-ca ca.pem --token-file token --json",
   ],
   parameters: backupOptions,
   load: async () => (await import("./backup.ts")).backup,

@@ -112,6 +112,7 @@ export const backupOptions = {
   http: required("<host:port>", "the HTTP address of any node", address),
   tokenFile: optional("<file>", "the file that holds the client token; or set RAFTFOLD_TOKEN", text),
   waitSeconds: withDefault("<seconds>", "how long the node may take to prepare the backup", positive, "1800"),
+  insecure: flag("accept a backup from another machine without TLS"),
   ...tlsOptions,
   json,
 };

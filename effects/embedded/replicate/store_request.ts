@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
 import type { OptionTable } from "../../base/options/decode.ts";
 import { DURATION, FUNCTION, SIGNAL } from "../../base/options/types.ts";
-import { RETRY_WINDOW_MS } from "../../runtime/client/retrying_sender.ts";
+import { RETRY_WINDOW_MS } from "../../runtime/client/first_attempt.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
 import { nodeProblem, type RequestKind } from "../../runtime/http/node_problem.ts";
 import type { ProposeError, RequestOptions, Status, WhyRejected } from "../../runtime/node/contract/raft_node.ts";

@@ -46,7 +46,7 @@ export interface HttpServerOptions {
    * Returns the bearer token that clients must send. Called on every request, so it can be rotated. Default: no token.
    */
   readonly token?: () => Option<string>;
-  /** Allows an address other than loopback without a `token`. Default: false. */
+  /** Serves other machines without a `token`, and sends them backups without `tls`. Default: false. */
   readonly insecure?: boolean;
   /** Returns a token that only allows reading. Default: none. */
   readonly readToken?: () => Option<string>;

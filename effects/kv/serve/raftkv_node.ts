@@ -250,7 +250,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       ({ security, settings }) =>
         attempt(() =>
           whileServingReason(
-            { clock, listen: settings.http, logger, security },
+            { clock, insecure: settings.insecure, listen: settings.http, logger, security },
             (onWait) => place(settings, context, onWait),
           )
         ),
@@ -282,6 +282,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         clock,
         hosts: allowedHosts(settings.http, settings.advertiseHttp, settings.allowHost),
         dataDir: settings.data,
+        insecure: settings.insecure,
         limits: clientLimits(settings.memoryBytes).http,
         logger,
         metrics,

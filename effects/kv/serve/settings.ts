@@ -52,7 +52,7 @@ export interface RaftKvSettings {
   readonly allowHost?: readonly string[];
   /** The origins allowed by CORS. */
   readonly cors?: readonly string[];
-  /** Whether peers may connect from other machines without TLS. */
+  /** Whether other machines may connect without TLS or a token. */
   readonly insecure: boolean;
   readonly electionMs: number;
   readonly heartbeatMs: number;

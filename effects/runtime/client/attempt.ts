@@ -12,6 +12,7 @@ import { readAtMost } from "../../base/input/read_at_most.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
+import { FIRST_SENT_PARAMETER } from "./first_attempt.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The reason a request was rejected. */
@@ -71,6 +72,8 @@ export interface Failure {
   readonly retry: "never" | "elsewhere" | "later";
   /** Whether the request may have failed only because it was a batch or used a session. */
   readonly refusesFeature?: boolean;
+  /** Set if the node has refused the time of the first attempt: its own time, or `unsupported` if it takes no times. */
+  readonly nodeTime?: number | "unsupported";
 }
 
 export interface Attempt {
@@ -190,6 +193,11 @@ async function read(url: string, response: Response, { isComplete, parameters }:
   }
   if (response.ok) return { result: E.right(body.value), headers };
   const failure = failureOf(url, response.status, body.value);
+  // A node of 0.16.0 refuses the unknown parameter. One that gets batches or sessions has announced what it accepts.
+  const mayLackTimes = response.status === 400 && !headers.get(ACCEPTS_HEADER)?.includes("times");
+  if (FIRST_SENT_PARAMETER in parameters && mayLackTimes && !("batch" in parameters || "session" in parameters)) {
+    return { result: E.left({ ...failure, nodeTime: "unsupported" }), headers };
+  }
   const isUnsupported = "batch" in parameters || ("session" in parameters && !headers.has(ACCEPTS_HEADER));
   const refusesFeature = isUnsupported && failure.executed === "no" && FEATURE_REFUSALS.has(response.status);
   return { result: E.left({ ...failure, refusesFeature }), headers };
@@ -230,6 +238,7 @@ export function failureOf(url: string, status: number, body: Bytes): Failure {
     // Nodes report a timed-out read as not executed, but callers must still see a timeout, not a rejection.
     executed: executed === "no" && type !== "Timeout" && type !== "Unknown" ? "no" : "perhaps",
     retry,
+    nodeTime: type === "Untimely" ? Date.parse(String(error.at)) : undefined,
   };
 }
 

@@ -38,7 +38,7 @@ export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = ne
 
 /**
  * Handles a request and never rejects. `connection` is the second argument of `Deno.serve` or `Bun.serve`, or hono's
- * `c.env`. Without a token, it is used to refuse clients on other machines.
+ * `c.env`. Without a token, it must show that the client is on this machine, or the request is refused.
  */
 export type ClientHandler = (request: Request, connection?: unknown) => Promise<Response>;
 
@@ -73,7 +73,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const hints = routingHints(node, clock);
   const streams = new EventStreams(node, clock, limits.maxWatchers, access, () => MEMBERS_FIELD + hints().members);
   const replies = new LargeReplies(limits, clock);
-  const service = { node, codec, batches, limits, admission, replies, streams };
+  const service = { node, codec, batches, clock, limits, admission, replies, streams };
   const endpoints = clientEndpoints<Command, Reply, Query, Answer>();
   const handle = frontEnd({
     service,
@@ -90,7 +90,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
     const response = await handle(request, connection);
     if (response.status === 401 || response.status === 403 || request.method === "OPTIONS") return response;
     const { leader, members } = hints();
-    response.headers.set(ACCEPTS_HEADER, batches ? "sessions, batches" : "sessions");
+    response.headers.set(ACCEPTS_HEADER, batches ? "sessions, times, batches" : "sessions, times");
     if (leader !== "") response.headers.set(LEADER_HEADER, leader);
     if (members !== "") response.headers.set(MEMBERS_HEADER, members);
     return response;
@@ -132,5 +132,7 @@ export interface AccessOptions {
 /** Applies the defaults and loads the token. Throws if a configured token is missing or empty. */
 function accessRules(options: AccessOptions, clock: Clock, logger: Logger): AccessRules {
   const { hosts = [], insecure = false, origins = [], token } = options;
-  return { hosts, insecure, origins, readsProxyHeaders: true, token: orThrow(loadToken(token, clock, logger)) };
+  // The program owns the server, so its address and its certificate are unknown here.
+  const server = { isLoopbackOnly: false, hasTls: false };
+  return { ...server, hosts, insecure, origins, token: orThrow(loadToken(token, clock, logger)) };
 }

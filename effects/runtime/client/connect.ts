@@ -10,6 +10,7 @@ import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
 import { CLOCK, DURATION, FUNCTION, LOGGER, RANDOM, required, STRING, STRINGS } from "../../base/options/types.ts";
 import { Slab } from "../../wire/slab.ts";
 import { bearer } from "../http/bearer.ts";
+import { DirectFetcher, isPlainLoopback } from "../http/direct_fetch.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
@@ -46,10 +47,10 @@ export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
   readonly timeoutMs?: number;
   /** Receives an error when a watch stalls. Default: errors are written to the console. */
   readonly logger?: Logger;
-  /** Replaces the global `fetch`, for example to call handlers directly in tests. */
+  /** Replaces the global `fetch`, for example to call a handler with `insecure` directly in tests. */
   readonly fetch?: Fetch;
   /** The clock for timeouts and backoff. Default: the system clock. */
-  readonly clock?: Pick<Clock, "now" | "after">;
+  readonly clock?: Pick<Clock, "now" | "after" | "date">;
   /** The random source for idempotency keys and jitter. Default: `systemRandom`. */
   readonly random?: Random;
 }
@@ -93,6 +94,8 @@ const NOT_PLAIN_HINT = "The request is not plain JSON, so the nodes need 0.16.0 
 
 const MAX_WATCH_WAIT_MS = 4_000;
 
+const SYSTEM_CLOCK = { after, now, date: () => Date.now() };
+
 class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply, Query, Answer> {
   readonly #options: ClientOptions<Command, Reply, Query, Answer>;
   readonly #parts: SenderParts & { readonly random: Random };
@@ -103,10 +106,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   /** Watches whose start position is not fixed yet. */
   readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
   readonly #bodies = new Slab();
+  readonly #loopback = new DirectFetcher();
   #lastHeaders: { readonly token: string | undefined; readonly headers: CallHeaders } | undefined;
 
   constructor(options: ClientOptions<Command, Reply, Query, Answer>) {
-    const { clock = { after, now }, fetch = globalThis.fetch.bind(globalThis), nodes, random = systemRandom } = options;
+    const { clock = SYSTEM_CLOCK, nodes, random = systemRandom } = options;
+    const fetch = options.fetch ?? ((url, init) => this.#fetch(url, init));
     this.#options = options;
     this.#parts = { clock, fetch, random };
     this.#urls = new NodeUrls(nodes);
@@ -152,6 +157,11 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   close(): void {
     this.#sender.close();
     for (const batcher of this.#batchers.values()) batcher.flush();
+    this.#loopback.close();
+  }
+
+  #fetch(url: string, init: RequestInit): Promise<Response> {
+    return isPlainLoopback(url) ? this.#loopback.fetch(url, init) : fetch(url, init);
   }
 
   /** Encodes a request, sends it and decodes the response. An exception from `exchange` becomes `InvalidRequest`. */

@@ -6,6 +6,8 @@
 // GET  watch     applied commands as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
 // ```
 //
+// With `?firstSentAt=`, a command that arrives too late is refused (`first_attempt.ts`).
+//
 // Bodies are encoded with the codec. With `?batch=true`, they hold several commands or queries (`batch_format.ts`).
 //
 // A client that keeps writing replaces idempotency keys with a session:
@@ -21,6 +23,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { type Clock, dateOf } from "../../base/clock/clock.ts";
 import { Slab } from "../../wire/slab.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import { type Endpoint, type HttpCall, type HttpService, readOptions, writeOptions } from "../http/front_end.ts";
@@ -33,6 +36,7 @@ import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_q
 import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
+import { FIRST_SENT_PARAMETER, isTimely } from "./first_attempt.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";
 import { accepts, codecFor, mediaTypeOf, SNAPSHOT_TYPE } from "./value_encoding.ts";
 
@@ -48,6 +52,7 @@ interface Service<Command, Reply, Query, Answer> extends HttpService {
   readonly node: ServedNode<Command, Reply, Query, Answer>;
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
   readonly batches: boolean;
+  readonly clock: Clock;
 }
 
 type Call<Command, Reply, Query, Answer> = HttpCall<Service<Command, Reply, Query, Answer>>;
@@ -62,11 +67,13 @@ export function clientEndpoints<Command, Reply, Query, Answer>(): readonly Endpo
   ];
 }
 
+const PROPOSE_PARAMETERS = ["timeoutMs", "batch", "session", "acknowledged", "number", FIRST_SENT_PARAMETER];
+
 function propose<Command, Reply, Query, Answer>(
   call: Call<Command, Reply, Query, Answer>,
 ): TaskEither<HttpProblem, Response> {
   const { codec, node } = call.service;
-  const parameters = parseQuery(call.query, ["timeoutMs", "batch", "session", "acknowledged", "number"]);
+  const parameters = parseQuery(call.query, PROPOSE_PARAMETERS);
   if (E.isLeft(parameters)) return TE.left(parameters.left);
   const parsed = both(writeOptions(call, parameters.right), isBatch(call.service, parameters.right));
   if (E.isLeft(parsed)) return TE.left(parsed.left);
@@ -77,6 +84,8 @@ function propose<Command, Reply, Query, Answer>(
   );
   if (E.isLeft(place)) return TE.left(place.left);
   const [session, singleNumber = 1] = place.right;
+  const firstSentAt = timeParameter(parameters.right, FIRST_SENT_PARAMETER);
+  if (E.isLeft(firstSentAt)) return TE.left(firstSentAt.left);
   const send = (command: Command, number = singleNumber): Promise<Either<ProposeError, Reply>> => {
     const { idempotencyKey: key, timeoutMs } = options;
     const identified: SessionRequestOptions = {
@@ -92,6 +101,9 @@ function propose<Command, Reply, Query, Answer>(
     kind: "write",
     requestCodec: codec.command,
     responseCodec: codec.reply,
+    isUntimely: () =>
+      firstSentAt.right !== undefined &&
+      !isTimely(dateOf(call.service.clock) - firstSentAt.right, options.timeoutMs ?? 0),
   } as const;
   const open = parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined;
   return (batch ? callNodeWithBatch : callNode)(call, codecs, send, open);
@@ -158,6 +170,21 @@ interface Codecs<Input, Output> {
   readonly problemOf: typeof nodeProblem;
   readonly requestCodec: Codec<Input>;
   readonly responseCodec: Codec<Output>;
+  /** Called once the body has arrived, because a proxy can also delay that. */
+  readonly isUntimely?: () => boolean;
+}
+
+const UNTIMELY = problem(
+  409,
+  "Untimely",
+  "The request has arrived too late to be recognized as a retry, or the clocks of the client and the node differ.",
+);
+
+function timeParameter(parameters: Parameters, name: string): Either<HttpProblem, number | undefined> {
+  const given = parameters.get(name);
+  if (given === undefined) return E.right(undefined);
+  if (/^-?\d{1,16}$/.test(given)) return E.right(Number(given));
+  return E.left(badRequest(`${name} must be a time in Unix milliseconds, got ${quote(given)}.`));
 }
 
 /**
@@ -166,11 +193,12 @@ interface Codecs<Input, Output> {
  */
 function callNode<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, kind, problemOf, responseCodec }: Codecs<Input, Output>,
+  { requestCodec, isUntimely, kind, problemOf, responseCodec }: Codecs<Input, Output>,
   node: (input: Input) => Promise<Either<ProposeError, Output>>,
   open?: () => Promise<string | null>,
 ): TaskEither<HttpProblem, Response> {
   return admission.withBody(request, limits.maxBodySize, (body) => {
+    if (isUntimely?.()) return TE.left(UNTIMELY);
     const input = decodeWith(requestCodec, body);
     if (E.isLeft(input)) return TE.left(badRequest(`Cannot read the body: ${input.left}`));
     return admission.admit(async () => {
@@ -220,11 +248,12 @@ function isBatch({ batches }: { readonly batches: boolean }, parameters: Paramet
 /** Like {@linkcode callNode} for each item of the body. */
 function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, kind, problemOf, responseCodec }: Codecs<Input, Output>,
+  { requestCodec, isUntimely, kind, problemOf, responseCodec }: Codecs<Input, Output>,
   node: (input: Input, number: number) => Promise<Either<ProposeError, Output>>,
   open?: () => Promise<string | null>,
 ): TaskEither<HttpProblem, Response> {
   return admission.withBody(request, limits.maxBodySize, (body) => {
+    if (isUntimely?.()) return TE.left(UNTIMELY);
     const items = decodeBatch(body, MAX_BATCH_ITEMS) ?? [];
     const isInOrder = items.every(({ tag }, i) => tag > (i === 0 ? 0 : items[i - 1].tag) && tag <= MAX_BATCH_ITEMS);
     if (items.length === 0 || !isInOrder) {

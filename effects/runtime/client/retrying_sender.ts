@@ -3,10 +3,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { withAnySignal } from "../../base/abortable.ts";
-import { type Clock, wait } from "../../base/clock/clock.ts";
+import { type Clock, dateOf, wait } from "../../base/clock/clock.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Attempt, attempt, type ClientError, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
+import { FIRST_SENT_PARAMETER, RETRY_WINDOW_MS } from "./first_attempt.ts";
 import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
 
 /** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
@@ -20,9 +21,12 @@ const AVOID_FEATURES_MS = 60_000;
 
 const MAX_DISCOVERED_URLS = 64;
 
+/** After this many refusals, a command is sent without its time. Nodes behind one URL may have very different clocks. */
+const MAX_TIME_REFUSALS = 3;
+
 export interface SenderParts {
   readonly fetch: Fetch;
-  readonly clock: Pick<Clock, "now" | "after">;
+  readonly clock: Pick<Clock, "now" | "after" | "date">;
   /** Jitters the backoff. */
   readonly random: Pick<Random, "next">;
 }
@@ -35,12 +39,6 @@ const MIN_ATTEMPT_MS = 1_000;
 
 /** With less time left, a retry would risk turning a definite rejection into a timeout. */
 const MIN_RETRY_MS = 250;
-
-/**
- * Retries of a command end this long after its first uncertain attempt. Nodes remember idempotency keys for at least 50
- * seconds, so a retry is always recognized.
- */
-export const RETRY_WINDOW_MS = 40_000;
 
 /** The exponential backoff between rounds through the nodes. */
 const BACKOFF_MS = { first: 25, max: 1_000 };
@@ -60,11 +58,16 @@ export class RetryingSender {
   readonly #urls: NodeUrls;
   readonly #selector: NodeSelector;
   readonly #closing = new AbortController();
+  /** Converts the monotonic time to the nodes' time. A node that disagrees corrects it. */
+  #dateOffset: number;
+  /** By URL, when a node last refused to take the time of the first attempt. */
+  readonly #lacksTimesAt = new Map<string, number>();
 
   constructor(urls: NodeUrls, parts: SenderParts) {
     this.#parts = parts;
     this.#urls = urls;
     this.#selector = new NodeSelector(urls, parts.clock, parts.random);
+    this.#dateOffset = dateOf(parts.clock) - parts.clock.now();
   }
 
   /** Resolves with a response or an error by `deadline`. `history` holds earlier attempts of the same commands. */
@@ -75,6 +78,7 @@ export class RetryingSender {
 
   async #send(request: NodeRequest, deadline: number, stop: AbortSignal, history: Sent["history"]): Promise<Sent> {
     const { clock } = this.#parts;
+    let timeRefusals = 0;
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
       const left = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
@@ -82,11 +86,19 @@ export class RetryingSender {
       const url = this.#selector.current;
       const refused = (): Sent => ({ result: E.left(errorOf(history, "Unknown")), history, isRefused: true });
       if ("batch" in request.parameters && !this.accepts("batches")) return refused();
-      const { headers, result } = await this.#attempt(url, request, left, stop);
+      const firstSentAt = Math.min(history.uncertainSince, now);
+      const timed = timeRefusals < MAX_TIME_REFUSALS ? this.#withTime(request, url, firstSentAt) : request;
+      const { headers, result } = await this.#attempt(url, timed, left, stop);
       if (E.isRight(result)) {
         return { result: E.right({ body: result.right, url, session: headers?.get(SESSION_HEADER) ?? "" }), history };
       }
-      const { refusesFeature, retry } = result.left;
+      const { nodeTime, refusesFeature, retry } = result.left;
+      if (nodeTime !== undefined && timed !== request) {
+        timeRefusals++;
+        if (nodeTime === "unsupported") this.#lacksTimesAt.set(url, clock.now());
+        else this.#dateOffset = nodeTime - clock.now();
+        continue;
+      }
       // A command that may have been applied in a session needs a node that accepts the session.
       const needsSession = "number" in request.parameters && history.uncertainSince < Infinity;
       if (refusesFeature) this.#selector.markRefused(url);
@@ -113,6 +125,14 @@ export class RetryingSender {
 
   close(): void {
     this.#closing.abort();
+  }
+
+  /** Adds the time of the first attempt to a command, unless the node at `url` is known not to take it. */
+  #withTime(request: NodeRequest, url: string, firstSentAt: number): NodeRequest {
+    const lacksTimes = this.#parts.clock.now() - (this.#lacksTimesAt.get(url) ?? -Infinity) <= AVOID_FEATURES_MS;
+    if (request.path !== "propose" || lacksTimes || this.#selector.lacks("times")) return request;
+    const date = String(Math.floor(firstSentAt + this.#dateOffset));
+    return { ...request, parameters: { ...request.parameters, [FIRST_SENT_PARAMETER]: date } };
   }
 
   async #attempt(url: string, request: NodeRequest, left: number, signal: AbortSignal): Promise<Attempt> {
@@ -250,6 +270,12 @@ export class NodeSelector {
   accepts(feature: Feature): boolean {
     const { announced = "", refusedAt = -Infinity } = this.#features.get(this.#current) ?? {};
     return announced.includes(feature) && this.#clock.now() - refusedAt > AVOID_FEATURES_MS;
+  }
+
+  /** Whether the current node has announced its features, and this is not among them. */
+  lacks(feature: Feature): boolean {
+    const announced = this.#features.get(this.#current)?.announced ?? "";
+    return announced !== "" && !announced.includes(feature);
   }
 
   markRefused(url: string): void {

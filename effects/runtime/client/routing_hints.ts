@@ -10,7 +10,7 @@ export const ACCEPTS_HEADER = "raftfold-accepts";
 export const SESSION_HEADER = "raftfold-session";
 
 /** What a request may use beyond one command with an idempotency key, if the node lists it in `ACCEPTS_HEADER`. */
-export type Feature = "batches" | "sessions";
+export type Feature = "batches" | "sessions" | "times";
 
 /** Watch keep-alives repeat the members in this field, which `EventSource` ignores. */
 export const MEMBERS_FIELD = "members: ";

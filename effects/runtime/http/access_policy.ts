@@ -1,4 +1,6 @@
-// Decides which requests are served: the token, Host and Origin checks, and the CORS headers.
+// Decides which requests are served: the token, address, Host and Origin checks, and the CORS headers.
+//
+// Without a token, only local clients are served (`locality.ts`).
 //
 // Listening on loopback does not keep out a web page that is open on the same machine. The Origin check stops its
 // cross-site requests. The Host check stops DNS rebinding, where the page's own host name resolves to this machine.
@@ -6,13 +8,18 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isLoopback } from "../transport/address.ts";
 import { type HttpProblem, problem, quote } from "./http_problem.ts";
+import { hostnameOf, isFromLocalTlsProxy, localityOf } from "./locality.ts";
 import { authorize, type Rights, type Tokens } from "./token.ts";
 
+/** The header with which a client accepts that a confidential response crosses the network without TLS. */
+export const PLAINTEXT_HEADER = "raftfold-allow-plaintext";
+
 export interface AccessRules extends Tokens {
-  /** Whether other machines are served without a token. */
+  /** Whether other machines are served without a token, and get confidential responses without TLS. */
   readonly insecure: boolean;
-  /** Whether a request counts as remote if a proxy's header says so. Default: false. */
-  readonly readsProxyHeaders?: boolean;
+  /** Whether the server is known to listen only on loopback, so that no other Host name can be right. */
+  readonly isLoopbackOnly: boolean;
+  readonly hasTls: boolean;
   /** Host names that are served without a token, in addition to loopback names. */
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
@@ -25,6 +32,8 @@ export interface AccessRequest {
   /** The second argument that the HTTP server passed to its handler. */
   readonly connection: unknown;
   readonly needed: Rights;
+  /** Whether the response must not cross the network without TLS. */
+  readonly isConfidential: boolean;
 }
 
 export class AccessPolicy {
@@ -39,21 +48,39 @@ export class AccessPolicy {
   }
 
   /** Returns the error to respond with, or none if the request is allowed. */
-  check({ request, authority, connection, needed }: AccessRequest): Option<HttpProblem> {
+  check(access: AccessRequest): Option<HttpProblem> {
+    const { authority, needed, request } = access;
     const origin = request.headers.get("origin");
     if (origin !== null && !this.#allowsOrigin(origin, request, authority)) return O.some(forbiddenOrigin(origin));
     const denied = authorize(request, this.#rules, needed);
-    // A rebinding page does not know the token, so the Host needs no check.
-    if (O.isSome(denied) || O.isSome(this.#rules.token())) return denied;
-    const { insecure, readsProxyHeaders } = this.#rules;
-    if (!insecure && (isRemote(request, connection) || (readsProxyHeaders && isForwardedFromRemote(request)))) {
-      return O.some(FORBIDDEN_CLIENT);
+    if (O.isSome(denied)) return denied;
+    // A rebinding page does not know the token, so with one, the Host needs no check.
+    if (O.isNone(this.#rules.token())) {
+      const forbidden = this.#checkClient(access) ?? this.#checkHost(authority);
+      if (forbidden !== null) return O.some(forbidden);
     }
-    if (authority === this.#allowedAuthority) return O.none;
+    return access.isConfidential && !this.#allowsConfidential(access) ? O.some(FORBIDDEN_PLAINTEXT) : O.none;
+  }
+
+  #checkClient({ connection, needed, request }: AccessRequest): HttpProblem | null {
+    if (this.#rules.insecure || needed === "none") return null;
+    const locality = localityOf(request, connection);
+    if (locality === "local") return null;
+    return locality === "remote" ? FORBIDDEN_CLIENT : UNKNOWN_CLIENT;
+  }
+
+  #checkHost(authority: string): HttpProblem | null {
+    if (authority === this.#allowedAuthority) return null;
     const hostname = hostnameOf(authority);
-    if (!this.#allowsHost(hostname)) return O.some(forbiddenHost(hostname));
+    if (!this.#allowsHost(hostname)) return forbiddenHost(hostname);
     this.#allowedAuthority = authority;
-    return O.none;
+    return null;
+  }
+
+  #allowsConfidential({ connection, request }: AccessRequest): boolean {
+    const { hasTls, insecure } = this.#rules;
+    if (insecure || request.headers.get(PLAINTEXT_HEADER) === "true") return true;
+    return hasTls || localityOf(request, connection) === "local" || isFromLocalTlsProxy(request, connection);
   }
 
   /** Adds the headers that let a page of an allowed origin read the response. */
@@ -78,7 +105,8 @@ export class AccessPolicy {
     if (isLoopback(hostname) || hostname.endsWith(".localhost")) return true;
     if (this.#hosts.has(hostname) || this.#hosts.has("*")) return true;
     // An exposed node cannot know its DNS names unless they are listed. IP addresses cannot be rebound.
-    return this.#rules.insecure && (this.#hosts.size === 0 || IP_ADDRESS.test(hostname));
+    const isExposed = this.#rules.insecure && !this.#rules.isLoopbackOnly;
+    return isExposed && (this.#hosts.size === 0 || IP_ADDRESS.test(hostname));
   }
 }
 
@@ -100,39 +128,6 @@ const PREFLIGHT_HEADERS = [
 
 const RESPONSE_HEADERS = [["access-control-expose-headers", "*"]] as const;
 
-/** Strips the port, IPv6 brackets and a trailing dot, and converts to lower case. */
-function hostnameOf(authority: string): string {
-  const match = /^(?:\[([^\]]*)\]|([^:]*?)\.?)(?::\d*)?$/.exec(authority);
-  return (match?.[1] ?? match?.[2] ?? authority).toLowerCase();
-}
-
-/** Where `Deno.serve`, `Bun.serve` and hono's Node adapter put the client's address. */
-interface ConnectionInfo {
-  readonly remoteAddr?: { readonly hostname?: string };
-  readonly requestIP?: (request: Request) => { readonly address: string } | null;
-  readonly incoming?: { readonly socket?: { readonly remoteAddress?: string } };
-}
-
-function isRemote(request: Request, connection: unknown): boolean {
-  const { incoming, remoteAddr, requestIP }: ConnectionInfo = Object(connection);
-  const peer = remoteAddr?.hostname ?? requestIP?.call(connection, request)?.address ?? incoming?.socket?.remoteAddress;
-  return peer !== undefined && !isLocal(peer);
-}
-
-/** A local proxy makes every client look local. A client that forges these headers only locks itself out. */
-function isForwardedFromRemote({ headers }: Request): boolean {
-  const listed = ["x-forwarded-for", "x-real-ip"].flatMap((name) => headers.get(name)?.split(",") ?? []);
-  const forwarded = Array.from(
-    (headers.get("forwarded") ?? "").matchAll(/\bfor="?([^";,]+)/gi),
-    ([, client]) => client,
-  );
-  return [...listed, ...forwarded].some((client) => !isLocal(hostnameOf(client.trim())));
-}
-
-function isLocal(address: string): boolean {
-  return isLoopback(address.replace(/^::ffff:/, ""));
-}
-
 function forbiddenOrigin(origin: string): HttpProblem {
   const advice = "Allow it with --cors (`origins` in the library).";
   return problem(403, "Forbidden", `Origin ${quote(origin)} is not allowed. ${advice}`);
@@ -147,4 +142,18 @@ const FORBIDDEN_CLIENT = problem(
   403,
   "Forbidden",
   "This node has no token, so it serves only local clients. Set `token` on the node and its clients, or set `insecure`.",
+);
+
+const UNKNOWN_CLIENT = problem(
+  403,
+  "Forbidden",
+  "This node has no token, so it serves only local clients, but its handler was not given the client's address. " +
+    "Call `handler(request, info)` with both arguments of the HTTP server, set `token`, or set `insecure`.",
+);
+
+const FORBIDDEN_PLAINTEXT = problem(
+  403,
+  "Forbidden",
+  "A backup has all the data, so it leaves this machine only over TLS. Give the HTTP port a certificate " +
+    "(`tls` in `monitor`, or --client-tls-cert), take the backup over loopback, or pass --insecure to `backup`.",
 );

@@ -6,6 +6,7 @@ import { clearTimeout, setTimeout } from "node:timers"; // fake timers in a prog
 import { now } from "../../base/clock/clock.ts";
 import { isInstance } from "../../base/realm.ts";
 import { CLOSING, isStreamed, problemReply } from "./reply.ts";
+import type { RequestHandler } from "./request_handler.ts";
 
 type ServeConnection = (
   connection: Deno.Conn,
@@ -62,10 +63,11 @@ export class DenoConnection {
   constructor(
     serve: ServeConnection,
     connection: Deno.Conn,
-    handler: (request: Request) => Promise<Response>,
+    handler: RequestHandler,
     { idleMs, isClosed, onError }: ConnectionOptions,
     onFailure: (failure: NativeServerFailure) => void,
   ) {
+    const peer = { remoteAddr: connection.remoteAddr };
     this.#idleMs = idleMs;
     if (idleMs !== undefined) this.#closeIfIdleAfter(idleMs);
     const fail = (error: unknown): void => {
@@ -89,7 +91,7 @@ export class DenoConnection {
       this.#requests++;
       let response: Response;
       try {
-        response = await handler(request);
+        response = await handler(request, peer);
       } catch (error) {
         response = onError(error);
       }

@@ -16,6 +16,7 @@ import type { Admission, LargeReplies } from "./admission.ts";
 import type { EventStreams } from "./event_stream.ts";
 import { badRequest, type HttpProblem, INTERNAL_ERROR, problem, quote, withFailureLocation } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
+import type { RequestHandler } from "./request_handler.ts";
 import { both, enumParameter, type Parameters, positiveIntParameter, splitOnce } from "./query_string.ts";
 import { emptyReply, problemReply } from "./reply.ts";
 import type { Rights } from "./token.ts";
@@ -51,6 +52,8 @@ export interface Endpoint<Service> {
   readonly handlers: ReadonlyMap<string, HttpHandler<Service>>;
   /** Whether it is served without the token, as health probes are. */
   readonly isPublic?: boolean;
+  /** Whether its responses cross the network only over TLS, unless the user opts out. */
+  readonly isConfidential?: boolean;
   /** The rights that a request needs. Default: `read` for `GET` and `HEAD`, otherwise `write`. */
   readonly rights?: (method: string, query: string) => Rights | undefined;
   /** The body of a 401 for browsers, which cannot send a bearer token when they navigate. */
@@ -84,7 +87,7 @@ export interface FrontEndOptions<Service> {
 /** Creates a request handler that never rejects. */
 export function frontEnd<Service extends HttpService>(
   options: FrontEndOptions<Service>,
-): (request: Request, connection?: unknown) => Promise<Response> {
+): RequestHandler {
   const { clock, findEndpoint, logger, onCompleted, service } = options;
   const policy = new AccessPolicy(options.access);
   const denials = limitRepeats(logger, { clock, everyMs: 10_000 });
@@ -100,7 +103,8 @@ export function frontEnd<Service extends HttpService>(
       const needed = endpoint?.isPublic || isPreflight(request)
         ? "none"
         : endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
-      const denied = policy.check({ request, authority, connection, needed });
+      const isConfidential = endpoint?.isConfidential === true && !isPreflight(request);
+      const denied = policy.check({ request, authority, connection, needed, isConfidential });
       result = O.isSome(denied)
         ? E.left(denied.value)
         : await dispatch(options, path, endpoint, { service, request, parts, query, span });

@@ -27,6 +27,8 @@ export type HttpProblemType =
   | "UrlTooLong"
   | "UnsupportedMediaType"
   | "Overloaded"
+  /** By the node's clock, the request was first sent too long ago, or in the future. `at` has the node's time. */
+  | "Untimely"
   /** A precondition of the request failed. */
   | "PreconditionFailed"
   /** The operation is invalid for the stored value. */
@@ -99,12 +101,13 @@ export function problem(
   return { status, error: { type, message, executed: "no", ...rest }, headers };
 }
 
-/** Errors that the client did not cause. */
+/** Errors that the contents of the request did not cause. */
 const SERVER_FAILURES: ReadonlySet<HttpProblemType> = new Set([
   "Rejected",
   "Unknown",
   "Timeout",
   "Overloaded",
+  "Untimely",
   "Internal",
 ]);
 

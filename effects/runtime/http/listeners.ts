@@ -7,6 +7,7 @@ import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
 import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
 import { answerNodeRequest, MAX_HEADER_BYTES } from "./node_request.ts";
+import type { RequestHandler } from "./request_handler.ts";
 
 /** A bound port and its connections. */
 export interface HttpListener {
@@ -33,7 +34,7 @@ export interface ListenOptions extends HostAndPort, ConnectionOptions {
 const BACKLOG = 4_096;
 
 /** Binds a port with the fastest listener of this runtime. In Deno, it throws if that fails. */
-export function listenHttp(options: ListenOptions, handler: (request: Request) => Promise<Response>): HttpListener {
+export function listenHttp(options: ListenOptions, handler: RequestHandler): HttpListener {
   const serve = findServeConnection();
   if (serve === undefined) return serveInNode(options, handler);
   const { cert, hostname, key = "", maxConnections = Infinity, port } = options;
@@ -82,7 +83,7 @@ export function listenHttp(options: ListenOptions, handler: (request: Request) =
 /** The listener for every runtime. */
 export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
-  handler: (request: Request) => Promise<Response>,
+  handler: RequestHandler,
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
   const lastAnswers = new WeakMap<Socket, Promise<void>>();
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
@@ -90,7 +91,8 @@ export function serveInNode(
     // `node:http` reports pipelined requests at once, but each must see the effects of the earlier ones.
     const previous = lastAnswers.get(request.socket) ?? Promise.resolve();
     lastAnswers.set(request.socket, new Promise((resolve) => response.once("close", resolve)));
-    answerNodeRequest(request, response, (request) => previous.then(() => handler(request)).catch(onError));
+    const connection = { incoming: request };
+    answerNodeRequest(request, response, (parsed) => previous.then(() => handler(parsed, connection)).catch(onError));
   };
   const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);

@@ -14,6 +14,7 @@ import type { HttpService } from "./front_end.ts";
 import { INTERNAL_ERROR } from "./http_problem.ts";
 import { type HttpListener, listenHttp, type ListenOptions } from "./listeners.ts";
 import { problemReply } from "./reply.ts";
+import type { RequestHandler } from "./request_handler.ts";
 import { currentOf, type ServerCertificate } from "./server_certificate.ts";
 
 /** A running HTTP server. */
@@ -37,7 +38,7 @@ export interface HttpServer {
 
 /** Serves `handler` at `parts.listen`. Returns a `Left` if the address cannot be bound. */
 export function serveHttp(
-  handler: (request: Request) => Promise<Response>,
+  handler: RequestHandler,
   parts: RunningParts & { readonly tls: ServerCertificate | (() => ServerCertificate) | undefined },
 ): Either<Problem, HttpServer> {
   const { clock, idleMs, listen, logger, maxConnections, tls } = parts;

@@ -71,7 +71,13 @@ export class Monitor {
     this.#clock = clock;
     this.#logger = logger;
     this.#security = security.right;
-    this.port = new ProcessPort({ clock, listen: options.listen, logger, security: security.right });
+    this.port = new ProcessPort({
+      clock,
+      insecure: options.insecure,
+      listen: options.listen,
+      logger,
+      security: security.right,
+    });
     const all = [this.#histograms, meters];
     this.settings = {
       // The name `http` is taken: `connect` sends its requests there.
@@ -88,9 +94,10 @@ export class Monitor {
 
   /** Serves `node` instead of any earlier one. Resolves with the error if the port cannot be bound. */
   async serve(node: MonitoredNode): Promise<StartFailure | undefined> {
-    const { advertise, hosts, listen, origins } = this.#options;
+    const { advertise, hosts, insecure, listen, origins } = this.#options;
     const { readToken, tls, token, validity } = this.#security;
     const { handle } = nodeHandler({
+      insecure,
       listen,
       node,
       origins,

@@ -10,6 +10,7 @@ import { EventStreams } from "../http/event_stream.ts";
 import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
 import type { RequestLimits } from "../http/limits.ts";
 import { readinessCheck } from "../http/readiness.ts";
+import type { RequestHandler } from "../http/request_handler.ts";
 import { currentOf, type ServerCertificate } from "../http/server_certificate.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
@@ -23,7 +24,7 @@ import type { MonitoredNode, NodeService } from "./service.ts";
 import { collectOverview } from "./status.ts";
 
 /** RaftKV's `HttpServerOptions` documents these fields. */
-export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRules, "insecure">> {
+export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRules, "hasTls" | "isLoopbackOnly">> {
   readonly listen: Address;
   readonly node: Node;
   readonly clock: Clock;
@@ -50,15 +51,16 @@ export interface Routes<Service> {
 export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLimits>(
   options: NodeServerOptions<Node, Limits>,
   { endpoints, findEndpoint }: Routes<NodeService<Node, Limits>>,
-): { readonly handle: (request: Request) => Promise<Response>; readonly service: NodeService<Node, Limits> } {
+): { readonly handle: RequestHandler; readonly service: NodeService<Node, Limits> } {
   const { listen, clock, hosts = [], origins = [], logger = defaultLogger, token = () => O.none } = options;
-  const { adminToken, readToken } = options;
+  const { adminToken, insecure = false, readToken, tls } = options;
   const at = parseAddress(listen);
+  const isLoopbackOnly = E.isRight(at) && isLoopback(at.right.hostname);
   const metrics = new HttpMetrics();
   const service = serviceOf(options, metrics);
   const handle = frontEnd({
     service,
-    access: { token, readToken, adminToken, hosts, origins, insecure: E.isRight(at) && !isLoopback(at.right.hostname) },
+    access: { token, readToken, adminToken, hosts, origins, insecure, isLoopbackOnly, hasTls: tls !== undefined },
     findEndpoint,
     pathHint: `Valid paths: ${endpoints.map(({ route }) => route).join(", ")}.`,
     clock,
@@ -75,8 +77,7 @@ export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLi
       });
     },
   });
-  // The listen address already decides which machines can connect, so the client's address is not looked up.
-  return { handle: (request) => handle(request), service };
+  return { handle, service };
 }
 
 function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(

@@ -30,7 +30,7 @@ export const MONITORING_ENDPOINTS: readonly Endpoint<NodeService>[] = [
   endpoint("/leader", { GET: withPreconditions(getLeader) }, { isPublic: true }),
   endpoint("/metrics", { GET: withPreconditions(getMetrics) }),
   endpoint("/diagnosis", { GET: withPreconditions(getDiagnosis) }),
-  endpoint("/backup", { GET: withPreconditions(getBackup) }, FOR_ADMINS),
+  endpoint("/backup", { GET: withPreconditions(getBackup) }, { ...FOR_ADMINS, isConfidential: true }),
 ];
 
 export function endpoint<Service>(

@@ -10,6 +10,7 @@ import { monitorAddressOf, type NodeReport, reportOf } from "../diagnosis/node_r
 import { diagnoseReports } from "../diagnosis/report_evidence.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import { bearer } from "../http/bearer.ts";
+import { fetchDirectly } from "../http/direct_fetch.ts";
 import { type HttpProblem, problem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { jsonReply, textReply } from "../http/reply.ts";
@@ -177,12 +178,12 @@ export async function collectOverview(
       // Reports can name further addresses, but only those from the peer transport may receive the token.
       const member = members.find(({ clients }) => url.startsWith(`http://${monitorAddressOf(clients)}/`));
       if (member === undefined) return Promise.reject(new Error(`node ${own.id} does not know this address`));
-      const get = (address: string) =>
-        fetchTrusting(tls?.ca, `${tls ? "https" : "http"}://${address}/diagnosis`, {
-          headers,
-          signal,
-          redirect: "error",
-        });
+      const init: RequestInit = { headers, signal, redirect: "error" };
+      // Members reach each other without a proxy, which must not see the token.
+      const get = (address: string): Promise<Response> =>
+        tls === undefined
+          ? fetchDirectly(`http://${address}/diagnosis`, init)
+          : fetchTrusting(tls.ca, `https://${address}/diagnosis`, init);
       const advertised = monitorAddressOf(member.clients) ?? "";
       const inner = containerAddressOf(member);
       return get(advertised).catch((error) => inner === null ? Promise.reject(error) : get(inner));

@@ -2,8 +2,11 @@
 // dead one, and can show what it waits for.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { ClientSecurity } from "../http/client_security.ts";
+import { localityOf } from "../http/locality.ts";
+import type { RequestHandler } from "../http/request_handler.ts";
 import { type HttpServer, serveHttp } from "../http/server.ts";
 import { isAuthorized, rightsOf } from "../http/token.ts";
 import type { Logger } from "../../base/logging/logger.ts";
@@ -29,6 +32,8 @@ const LIVE_URL = /^https?:\/\/[^/]*\/live(\?|$)/;
 
 interface PortParts {
   readonly clock: Clock;
+  /** Whether other machines are served without a token. */
+  readonly insecure: boolean | undefined;
   readonly listen: Address | undefined;
   readonly logger: Logger;
   readonly security: ClientSecurity;
@@ -52,7 +57,7 @@ export function whileServingReason<A>(parts: PortParts, discover: Discover<A>): 
 /** An HTTP port that stays open while its process waits, runs a node, and starts over. */
 export class ProcessPort {
   readonly #parts: PortParts;
-  #handler!: (request: Request) => Promise<Response>;
+  #handler!: RequestHandler;
   #opening: Promise<Either<Problem, HttpServer>> | undefined;
   #closing: Promise<void> | undefined;
   #reloading: { close(): void } | undefined;
@@ -63,12 +68,13 @@ export class ProcessPort {
 
   /** Runs `discover`, and meanwhile answers every request but `/live` with what it waits for. */
   whileWaiting<A>(discover: Discover<A>): Promise<A> {
-    const { clock, listen = "", logger, security } = this.#parts;
+    const { clock, listen = "", logger } = this.#parts;
     const hasFixedPort = E.exists(({ port }: { readonly port: number }) => port > 0)(parseAddress(listen));
     const began = clock.now();
     return discover((reason, state = "", met) => {
       const details = `It waits because ${reason}.${state && ` Its state is ${state}.`}${met ? describeMet(met) : ""}`;
-      this.#handler = (request) => Promise.resolve(waitingReply(request, security, details));
+      this.#handler = (request, connection) =>
+        Promise.resolve(waitingReply(request, this.#maySeeDetails(request, connection) ? details : null));
       if (this.#opening !== undefined || !hasFixedPort || clock.now() - began < DELAY_MS) return;
       void (this.#opening = this.#open()).then(E.mapLeft(({ message }) => {
         logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen, reason: message });
@@ -77,7 +83,7 @@ export class ProcessPort {
   }
 
   /** Answers with `handler` from now on. Opens the port unless it is open. */
-  serve(handler: (request: Request) => Promise<Response>): Promise<Either<Problem, HttpServer>> {
+  serve(handler: RequestHandler): Promise<Either<Problem, HttpServer>> {
     this.#handler = handler;
     return this.#opening = this.#opening?.then((opened) => E.isRight(opened) ? opened : this.#open()) ?? this.#open();
   }
@@ -89,9 +95,16 @@ export class ProcessPort {
     });
   }
 
+  #maySeeDetails(request: Request, connection: unknown): boolean {
+    const { insecure, security } = this.#parts;
+    if (O.isNone(security.token())) return insecure === true || localityOf(request, connection) === "local";
+    return rightsOf(security, (token) => isAuthorized(request.headers.get("authorization"), token)) !== "none";
+  }
+
   async #open(): Promise<Either<Problem, HttpServer>> {
     const { clock, listen = "", logger, security: { tls, watch } } = this.#parts;
-    const server = serveHttp((request) => this.#handler(request), { clock, idleMs: IDLE_MS, listen, logger, tls });
+    const handler: RequestHandler = (request, connection) => this.#handler(request, connection);
+    const server = serveHttp(handler, { clock, idleMs: IDLE_MS, listen, logger, tls });
     if (E.isLeft(server)) return server;
     const address = await server.right.listening;
     if (E.isLeft(address)) return address;
@@ -105,10 +118,11 @@ function describeMet({ address, clusterId, leader }: MetCluster): string {
   return ` It has met ${name} at ${address}${leader === undefined ? "" : `, whose leader is at ${leader}`}.`;
 }
 
-function waitingReply({ headers, url }: Request, security: ClientSecurity, details: string): Response {
+/** `details` is null for a client that may not see them. */
+function waitingReply({ headers, url }: Request, details: string | null): Response {
   if (LIVE_URL.test(url)) return Response.json({ live: true });
-  const maySee = rightsOf(security, (token) => isAuthorized(headers.get("authorization"), token)) !== "none";
-  const message = `The node is empty and has no id yet. ${maySee ? details : "Send the token for details."}`;
+  const maySee = details !== null;
+  const message = `The node is empty and has no id yet. ${details ?? "Send the token for details."}`;
   if (PAGE_URL.test(url) && headers.get("accept")?.includes("text/html")) {
     const page = maySee ? waitingPage(message) : signInPage();
     if (!maySee) page.headers.set("www-authenticate", "Bearer");

@@ -30,6 +30,8 @@ interface Result {
   readonly error: any;
 }
 
+const LOCAL = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1", port: 5 } };
+
 /** Runs `fn` with the handler of a cluster with one node. */
 async function withHandler(options: Options, fn: (ask: Ask, cluster: Cluster) => Promise<void>): Promise<void> {
   const cluster = await Cluster.started(1);
@@ -43,7 +45,7 @@ async function ask(
   handler: ClientHandler,
   method: string,
   path: string,
-  { from, ...init }: RequestInit & { readonly from?: unknown } = {},
+  { from = LOCAL, ...init }: RequestInit & { readonly from?: unknown } = {},
 ): Promise<Result> {
   const url = path.startsWith("http") ? path : `http://127.0.0.1:8001${path}`;
   const { headers, status, ...response } = await clock.waitFor(handler(new Request(url, { method, ...init }), from))
@@ -122,17 +124,17 @@ Deno.test("invalid requests are rejected with a message and have no effect", () 
 
 Deno.test("without a token, only clients on this machine are served", () =>
   withHandler({}, async (ask) => {
-    const local = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1", port: 5 } };
     const strange = { remoteAddr: { transport: "tcp", hostname: "192.0.2.1", port: 5 } };
     const cases: readonly [url: string, from: unknown, status: number][] = [
-      ["http://localhost:8001/propose", local, 200],
-      ["http://[::1]:8001/propose", undefined, 200],
+      ["http://localhost:8001/propose", LOCAL, 200],
+      ["http://[::1]:8001/propose", LOCAL, 200],
+      ["http://localhost/propose", null, 403],
       ["http://127.0.0.1/propose", { incoming: { socket: { remoteAddress: "::ffff:127.0.0.1" } } }, 200],
       ["http://127.0.0.1/propose", strange, 403],
       ["http://127.0.0.1/propose", { incoming: { socket: { remoteAddress: "192.0.2.1" } } }, 403],
       ["http://127.0.0.1/propose", { requestIP: () => ({ address: "192.0.2.1" }) }, 403],
       ["http://192.0.2.2/propose", undefined, 403],
-      ["http://shop.example/propose", local, 403],
+      ["http://shop.example/propose", LOCAL, 403],
     ];
     for (const [url, from, status] of cases) {
       assertEquals((await ask("POST", url, { body: "1", from })).status, status, `${url} ${JSON.stringify(from)}`);

@@ -18,7 +18,7 @@ describe("undefined in a JSON codec", () => {
       transport: raft.memoryNetwork(clock, random).transport("one"),
       stateMachine: { codec, apply: ({ commands }) => commands, query() {}, async *snapshot() {}, async restore() {} },
     }));
-    const handler = raft.clientHandler(node, { codec, clock });
+    const handler = raft.clientHandler(node, { codec, clock, insecure: true });
     const client = connect({
       nodes: ["http://localhost"],
       codec,

@@ -21,7 +21,12 @@ async function served({ batches = false, isJsonOnly = false } = {}) {
     raft.startNode({ ...options(1), cluster: { 1: "n1:1" }, stateMachine, compaction: { keep: 0 } }),
   );
   await run(node.barrier());
-  const handler = raft.clientHandler(node, { codec: isJsonOnly ? JSON_ONLY : stateMachine.codec, batches, clock });
+  const handler = raft.clientHandler(node, {
+    codec: isJsonOnly ? JSON_ONLY : stateMachine.codec,
+    batches,
+    clock,
+    insecure: true,
+  });
   const fetch = (url: string, init?: RequestInit) => handler(new Request(url, init));
   const client = connect({ nodes: ["http://localhost"], codec: echo().codec, clock, fetch });
   return {

@@ -1,12 +1,41 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { AccessPolicy, type AccessRules } from "../../../effects/runtime/http/access_policy.ts";
+import {
+  AccessPolicy,
+  type AccessRequest,
+  type AccessRules,
+  PLAINTEXT_HEADER,
+} from "../../../effects/runtime/http/access_policy.ts";
 
-function statusOf(authority: string, rules: Partial<AccessRules> = {}, headers: HeadersInit = {}): number {
-  const policy = new AccessPolicy({ token: () => O.none, insecure: false, hosts: [], origins: [], ...rules });
+const LOCAL = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1" } };
+const REMOTE = { remoteAddr: { transport: "tcp", hostname: "192.0.2.1" } };
+
+function statusOf(
+  authority: string,
+  rules: Partial<AccessRules> = {},
+  headers: HeadersInit = {},
+  access: Partial<AccessRequest> = {},
+): number {
+  const server = { isLoopbackOnly: false, hasTls: false };
+  const policy = new AccessPolicy({
+    token: () => O.none,
+    insecure: false,
+    hosts: [],
+    origins: [],
+    ...server,
+    ...rules,
+  });
   const request = new Request("http://localhost/", { headers });
-  return O.toUndefined(policy.check({ request, authority, connection: undefined, needed: "write" }))?.status ?? 200;
+  const denied = policy.check({
+    request,
+    authority,
+    connection: LOCAL,
+    needed: "write",
+    isConfidential: false,
+    ...access,
+  });
+  return O.toUndefined(denied)?.status ?? 200;
 }
 
 describe("AccessPolicy", () => {
@@ -47,7 +76,7 @@ describe("AccessPolicy", () => {
   });
 
   it("refuses a client that a local proxy reports as remote, unless it has the token", () => {
-    const rules = { readsProxyHeaders: true };
+    const rules = {};
     const remote: HeadersInit[] = [
       { "x-forwarded-for": "127.0.0.1, 192.0.2.1" },
       { "x-real-ip": "2001:db8::1" },
@@ -59,6 +88,41 @@ describe("AccessPolicy", () => {
     assertEquals(statusOf("localhost", { ...rules, insecure: true }, remote[0]), 200);
     const withToken = { "x-real-ip": "192.0.2.1", authorization: "Bearer secret" };
     assertEquals(statusOf("localhost", { ...rules, token: () => O.some("secret") }, withToken), 200);
+  });
+
+  it("keeps checking the Host of an insecure server on loopback", () => {
+    assertEquals(statusOf("page.example", { insecure: true, isLoopbackOnly: true }), 403);
+  });
+
+  it("refuses a client whose address is unknown, but not one on a Unix socket", () => {
+    const from = (connection: unknown) => statusOf("localhost", {}, {}, { connection });
+    assertEquals([undefined, {}, { requestIP: () => null }, { incoming: { socket: {} } }].map(from), [
+      403,
+      403,
+      403,
+      403,
+    ]);
+    assertEquals(from({ remoteAddr: { transport: "unix", path: "/run/app" } }), 200);
+  });
+
+  it("answers probes that a local proxy forwards", () => {
+    assertEquals(statusOf("localhost", {}, { "x-forwarded-for": "192.0.2.1" }, { needed: "none" }), 200);
+  });
+
+  it("sends a confidential response to another machine only over TLS, unless one side opts out", () => {
+    const backup = (connection: unknown, headers: Record<string, string> = {}, rules: Partial<AccessRules> = {}) =>
+      statusOf("a.example", { token: () => O.some("t"), ...rules }, { authorization: "Bearer t", ...headers }, {
+        connection,
+        isConfidential: true,
+      });
+    const proxied = { "x-forwarded-for": "192.0.2.1" };
+    assertEquals([backup(LOCAL), backup(REMOTE), backup(LOCAL, proxied)], [200, 403, 403]);
+    assertEquals([backup(REMOTE, {}, { hasTls: true }), backup(REMOTE, {}, { insecure: true })], [200, 200]);
+    assertEquals(backup(REMOTE, { [PLAINTEXT_HEADER]: "true" }), 200);
+    assertEquals(backup(LOCAL, { ...proxied, "x-forwarded-proto": "https" }), 200);
+    assertEquals(backup(LOCAL, { forwarded: "for=192.0.2.1;proto=https" }), 200);
+    assertEquals(backup(LOCAL, { ...proxied, "x-forwarded-proto": "https, http" }), 403);
+    assertEquals(backup(REMOTE, { "x-forwarded-proto": "https" }), 403);
   });
 
   it("checks the token instead of the Host when there is one", () => {

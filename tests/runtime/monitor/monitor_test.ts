@@ -62,6 +62,26 @@ describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env
     assertMatch(text, /raftfold_log_sync_seconds_count [1-9]/);
   });
 
+  it("without a token, serves a local proxy's remote clients only the probes", async () => {
+    const init = { headers: { "x-forwarded-for": "203.0.113.9" } };
+    for (const insecure of [false, true]) {
+      await using cluster = await watchedStores(1, { insecure });
+      for (const path of ["/backup", "/status", "/metrics"]) {
+        assertEquals((await cluster.get(1, path, undefined, init)).status, insecure ? 200 : 403, path);
+      }
+      assertEquals((await cluster.get(1, "/health", undefined, init)).status, 200);
+    }
+  });
+
+  it("sends another machine no backup over plain HTTP, but its metrics", async () => {
+    await using cluster = await watchedStores(1, { token: "secret" });
+    const init = { headers: { authorization: "Bearer secret", "x-forwarded-for": "203.0.113.9" } };
+    const { status, text } = await cluster.get(1, "/backup", undefined, init);
+    assertEquals(status, 403);
+    assertStringIncludes(text, "only over TLS");
+    assertEquals((await cluster.get(1, "/metrics", undefined, init)).status, 200);
+  });
+
   it("applies RaftKV's access rules, and changes nothing", async () => {
     await using cluster = await watchedStores(1, { token: "secret", readToken: "reader" });
     const codes = async (path: string, init?: RequestInit): Promise<number[]> => {

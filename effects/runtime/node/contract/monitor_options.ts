@@ -23,7 +23,7 @@ export interface MonitorOptions {
   readonly token?: TokenSource;
   /** A second token, which allows everything but a backup. It needs `token`. Default: none. */
   readonly readToken?: TokenSource;
-  /** Allows an address other than loopback without `token`, so that anyone can download the data. Default: false. */
+  /** Serves other machines without `token`, and sends them backups without `tls`. Default: false. */
   readonly insecure?: boolean;
   /**
    * `Host` names to serve without a token, or `*` for all. The check prevents DNS rebinding. Default: loopback names
